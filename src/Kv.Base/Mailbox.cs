@@ -9,8 +9,7 @@ namespace Kv.Base;
 /// </summary>
 /// <param name="owner">The pump that drains.</param>
 /// <param name="capacityMax">Most items that <see cref="TryPost"/> lets wait.</param>
-/// <param name="urgent">Wakes the owner even while it holds: for completions of what it holds for.</param>
-public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
+public sealed class Mailbox<T>(Pump owner, int capacityMax)
 {
     private readonly Lock _lock = new();
     private List<T> _incoming = [];
@@ -53,7 +52,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
 
         if (wake)
         {
-            WakeOwner();
+            owner.Wake();
         }
 
         Preemption.At("mailbox.posted");
@@ -74,7 +73,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
 
         if (wake)
         {
-            WakeOwner();
+            owner.Wake();
         }
 
         Preemption.At("mailbox.posted");
@@ -95,7 +94,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
     }
 
     /// <summary>Wakes the owner for what was posted quietly.</summary>
-    public void WakeFor() => WakeOwner();
+    public void WakeFor() => owner.Wake();
 
     /// <summary>
     /// Takes everything that waits. The list is the owner's until its next call; only the owner calls this.
@@ -110,17 +109,5 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
         }
 
         return Preemption.After("mailbox.drained", _draining);
-    }
-
-    private void WakeOwner()
-    {
-        if (urgent)
-        {
-            owner.Wake();
-        }
-        else
-        {
-            owner.WakeForMail();
-        }
     }
 }

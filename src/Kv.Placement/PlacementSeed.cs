@@ -12,7 +12,7 @@ namespace Kv.Placement;
 /// <param name="NextId">First id that the plan did not use.</param>
 /// <param name="LeaseMs">D of the Lease law.</param>
 /// <param name="LeaseDriftMs">Its allowance for drift.</param>
-/// <param name="ProtocolVersion">In force from the start; 0 = the plan did not say.</param>
+/// <param name="ProtocolVersion">In force from the start.</param>
 public sealed record PlacementSeed(
     ClusterId Cluster, IReadOnlyList<StoreInfo> Founders, ulong NextId, ulong LeaseMs, ulong LeaseDriftMs,
     uint ProtocolVersion = 0);

@@ -19,38 +19,17 @@ public static class MutationKinds
         new(MutationKind.DeleteRange, EndKey, GuardedVersion) { Right = AccessRight.DeleteRange, Deletes = true },
         new(MutationKind.Sequence, Number, GuardedVersion),
         new(MutationKind.SequenceReset, Number, GuardedVersion),
-        new(MutationKind.PutExpiring, Value | TtlMs, ExpiringVersion)
-        {
-            Protocol = ProtocolVersion.Expiry, IsInTransactions = true,
-        },
-        new(MutationKind.Add, Number | TtlMs, ExpiringVersion)
-        {
-            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, ReturnsValue = true,
-        },
-        new(MutationKind.Append, Value, ExpiringVersion)
-        {
-            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, RewritesValue = true,
-        },
+        new(MutationKind.PutExpiring, Value | TtlMs, ExpiringVersion) { IsInTransactions = true },
+        new(MutationKind.Add, Number | TtlMs, ExpiringVersion) { IsInTransactions = true, ReturnsValue = true },
+        new(MutationKind.Append, Value, ExpiringVersion) { IsInTransactions = true, RewritesValue = true },
         new(MutationKind.Check, Expected, ExpiringVersion)
         {
-            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, ReturnsValue = true, Right = AccessRight.Read,
+            IsInTransactions = true, ReturnsValue = true, Right = AccessRight.Read,
         },
-        new(MutationKind.PutLease, Value | TtlMs, ExpiringVersion)
-        {
-            Protocol = ProtocolVersion.Expiry, ReturnsValue = true,
-        },
-        new(MutationKind.Touch, Expected | TtlMs, ExpiringVersion)
-        {
-            Protocol = ProtocolVersion.Expiry, ReturnsValue = true, RewritesValue = true,
-        },
-        new(MutationKind.PutKeepingTtl, Value | TtlMs, KeepingVersion)
-        {
-            Protocol = ProtocolVersion.KeptTtl, IsInTransactions = true, ReadsValue = true,
-        },
-        new(MutationKind.CheckRange, EndKey, RangeVersion)
-        {
-            Protocol = ProtocolVersion.RangeIntents, IsInTransactions = true, Right = AccessRight.Read,
-        },
+        new(MutationKind.PutLease, Value | TtlMs, ExpiringVersion) { ReturnsValue = true },
+        new(MutationKind.Touch, Expected | TtlMs, ExpiringVersion) { ReturnsValue = true, RewritesValue = true },
+        new(MutationKind.PutKeepingTtl, Value | TtlMs, KeepingVersion) { IsInTransactions = true, ReadsValue = true },
+        new(MutationKind.CheckRange, EndKey, RangeVersion) { IsInTransactions = true, Right = AccessRight.Read },
     ];
 
     public static IReadOnlyList<MutationRow> All => Rows;

@@ -24,9 +24,6 @@ public sealed record MutationRow(MutationKind Kind, MutationFields Fields, byte 
     /// <summary>In metrics.</summary>
     public string Name { get; } = RequestNames.Of(Kind);
 
-    /// <summary>The protocol that has to be active.</summary>
-    public uint Protocol { get; init; } = ProtocolVersion.Oldest;
-
     /// <summary>What its caller needs on the key or range.</summary>
     public AccessRight Right { get; init; } = AccessRight.Write;
 

@@ -78,8 +78,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             SubmitHere = (request, sink) => _door!.SubmitHere(request, sink),
         });
         _reads.SetRaft(_raft.TryPostRead);
-        var staging = new Transactions.Staging(
-            context.Clock, context.Protocol, _credits, Parts.Links, context.Options.StagingAfterViewMs);
+        var staging =
+            new Transactions.Staging(context.Clock, _credits, Parts.Links, context.Options.StagingAfterViewMs);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits, staging);
         var proposer = new Proposer(context, _raft, _reads, _credits, pace);
         var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories, staging);

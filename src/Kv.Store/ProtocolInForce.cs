@@ -99,12 +99,11 @@ public sealed class ProtocolInForce
     /// <param name="self">This store.</param>
     /// <param name="other">The other one.</param>
     /// <param name="inForce">What is in force as the other one says.</param>
-    /// <param name="newest">The newest version that it knows; 0 = it knows one only.</param>
+    /// <param name="newest">The newest version that it knows.</param>
     public string? WhyNotWith(StoreId self, StoreId other, uint inForce, uint newest)
     {
         uint version = Math.Max(inForce, Current);
-        uint otherNewest = Math.Max(newest, inForce);
-        return otherNewest < version ? TooOld(other, otherNewest, version)
+        return newest < version ? TooOld(other, newest, version)
             : Newest < version ? TooOld(self, Newest, version)
             : null;
     }

@@ -16,7 +16,5 @@ internal sealed class CountingPump : Pump
 
     public int WakeCount => Volatile.Read(ref _wakeCount);
 
-    public void Hold(bool holds) => Holds = holds;
-
     public override bool RunOnce() => false;
 }

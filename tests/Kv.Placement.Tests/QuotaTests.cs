@@ -68,15 +68,6 @@ public sealed class QuotaTests
         Assert.Null(Set("7/", 2).Refusal);
     }
 
-    [Fact]
-    public void NewQuota_WhileAStoreWouldIgnoreIt_IsRejected()
-    {
-        _world[3].Change = static report => report.Info.Version = "0.6.0";
-        _world.Run(1);
-
-        Assert.Contains("store 3 would not enforce", Set("logs/", 1).Refusal);
-    }
-
     private void Use(ulong region, string prefix, ulong bytes) => _world.Region(region).QuotaUsage = new QuotaList
     {
         Quotas = { new Quota { Prefix = ByteString.CopyFromUtf8(prefix), UsedBytes = bytes } },

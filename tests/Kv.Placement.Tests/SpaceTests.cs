@@ -127,17 +127,5 @@ public sealed class SpaceTests
         static bool IsOnStore1(RegionReport one) => one.Region.Peers.Any(static peer => peer.StoreId == 1);
     }
 
-    /// <summary>It reports no spare bytes.</summary>
-    [Fact]
-    public void StoreOfAnEarlierRelease_GivesPeersAwayWhileItIsLowOnSpace()
-    {
-        void Report(StoreReport report) => (report.Crowded, report.FreeBytes) = (_world.PeersOn(1) > 10, 100 * MiB);
-        _world[1].Change = Report;
-
-        _world.Start().Run(600);
-
-        Assert.InRange(_world.PeersOn(1), 1, 14);
-    }
-
     private IList<Explanation> ReasonsOfStore1() => _world.Explain(new ExplainRequest { StoreId = 1 }).Explanations;
 }

@@ -56,25 +56,6 @@ public class UnwantedLeaderTests
         Assert.Equal(0, world.LedBy(1));
     }
 
-    /// <summary>The store cannot judge itself: it is of an earlier release, or hears no times from others.</summary>
-    [Theory]
-    [InlineData("0.6.0", "0.7.0", 3, 0)]
-    [InlineData("0.7.0", "0.6.0", 3, 0)]
-    [InlineData("0.6.0", "0.6.0", 2_000, 3)]
-    [InlineData("0.10.0", "0.7.0", 3, 3)]
-    public void StutteringDisk_IsJudgedByItsReports_DuringAnUpgrade(string own, string others, uint usualMs, int led)
-    {
-        ObedientWorld world = Even();
-        world[1].Change = report => (report.Info.Version, report.LogMs) = (own, 2_000);
-        world[2].Change = world[3].Change = report => (report.Info.Version, report.LogMs) = (others, usualMs);
-        world.Run(15);
-        Assert.Equal(led, world.LedBy(1));
-
-        world[1].Change = report => (report.Info.Version, report.LogMs) = (own, 3);
-        world.Run(40);
-        Assert.Equal(3, world.LedBy(1));
-    }
-
     [Fact]
     public void FullStore_LeadsNothing_UntilItHasRoom()
     {

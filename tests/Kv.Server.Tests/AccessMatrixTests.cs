@@ -217,6 +217,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         using var stream = await server.Channel.OpenStreamAsync(
             new Rpc.GrpcMethod<PipelineRequest, PipelineResponse>(KvReflection.Descriptor.Services[0], "Pipeline"),
             isFramed,
+            first: null,
             TestContext.Current.CancellationToken);
         Assert.Equal(isFramed, stream is not Rpc.Client.GrpcDuplexCall<PipelineRequest, PipelineResponse>);
         foreach (int[] ids in Enumerable.Range(0, cases.Count).Chunk(500))

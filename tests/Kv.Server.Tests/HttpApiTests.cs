@@ -257,6 +257,7 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     {
         Reply taken = await SendAsync("POST locks/hour?ttl_ms=3600000");
 
+        Assert.Equal($"{taken.Json["token"]}", (string?)taken.Json["token_string"]);
         Assert.Equal(204, (await SendAsync($"PUT locks/hour?token={taken.Json["token"]}")).Status);
         Assert.Equal("3600000", (await SendAsync("GET keys/hour"))["Kv-Ttl-Ms"]);
         ulong plain = (await store.Kv.PutAsync("hour", "forever")).Revision;

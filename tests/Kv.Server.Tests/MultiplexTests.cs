@@ -73,7 +73,7 @@ public sealed class MultiplexTests(HttpApiTests.Store store) : IClassFixture<Htt
         hold.Identity = new WriteIdentity { Session = hold.Transaction.Session, Sequence = 2, Stamp = now };
         using var pipeline = await store.Server.Channel.OpenStreamAsync(
             new Rpc.GrpcMethod<PipelineRequest, PipelineResponse>(KvReflection.Descriptor.Services[0], "Pipeline"),
-            false, Token);
+            false, first: null, Token);
         await Wait.UntilAsync(async () =>
         {
             await pipeline.WriteAsync(new PipelineRequest { Requests = { new Request { Id = 1, Step = hold } } });

@@ -30,7 +30,7 @@ internal static class Observers
         var shares = new Shares(options.Store, TimeProvider.System);
         var readiness = new Hosting.Readiness();
         readiness.Set(whyNotServing: null);
-        var router = new Router(client, new RequestMetrics().Gateway, TimeProvider.System, readiness, () => 7);
+        var router = new Router(client, new RequestMetrics().Gateway, TimeProvider.System, readiness);
         return new GrpcPort
         {
             EndPoint = new IPEndPoint(IPAddress.Loopback, 0),

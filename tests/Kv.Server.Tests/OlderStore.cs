@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Kv.Server.Tests;
 
 /// <summary>
-/// A store of the first release, which knows one protocol version, at its peer address. It takes whoever calls, so that
-/// nothing but the caller itself keeps what it could not read from it.
+/// A store whose binary supports only the oldest protocol, at its peer address. It accepts every caller, so only the
+/// caller can keep from it what it could not read.
 /// </summary>
 internal sealed class OlderStore : Protocol.Raft.V1.Raft.RaftBase, IAsyncDisposable
 {
@@ -52,6 +52,7 @@ internal sealed class OlderStore : Protocol.Raft.V1.Raft.RaftBase, IAsyncDisposa
             FromIncarnation = 9,
             ToStoreId = to,
             ProtocolVersion = Version,
+            NewestProtocol = Version,
         };
         await call.WriteAsync(new StoreEnvelope { Hello = hello });
         RpcException refused =
@@ -65,8 +66,9 @@ internal sealed class OlderStore : Protocol.Raft.V1.Raft.RaftBase, IAsyncDisposa
         IAsyncStreamReader<StoreEnvelope> requests, IServerStreamWriter<Welcome> responses, ServerCallContext context)
     {
         await requests.MoveNext(context.CancellationToken);
-        await responses.WriteAsync(
-            new Welcome { StoreId = _id, Incarnation = 9, ProtocolVersion = Version }, context.CancellationToken);
+        var welcome =
+            new Welcome { StoreId = _id, Incarnation = 9, ProtocolVersion = Version, NewestProtocol = Version };
+        await responses.WriteAsync(welcome, context.CancellationToken);
         while (await requests.MoveNext(context.CancellationToken))
         {
             Taken.Add(requests.Current);

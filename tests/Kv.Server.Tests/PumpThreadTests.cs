@@ -48,25 +48,6 @@ public class PumpThreadTests
     }
 
     [Fact]
-    public void PumpThatHolds_Sleeps_ThoughItsTurnsDoWork_AndItsMailIsHandledWhenItIsDue()
-    {
-        var pump = new CountingPump { HoldsFor = Instant.Now(BootTimeProvider.Instance).PlusMs(100) };
-        var thread = new PumpThread(pump, BootTimeProvider.Instance, static (_, e) => Assert.Fail(e.ToString()));
-        pump.Post();
-        thread.Start();
-        Assert.True(pump.Handled.TryTake(out _, Patience));
-        pump.Post();
-        Assert.True(pump.Handled.TryTake(out _, Patience), "mail stayed lying when the pump held no more");
-        while (Instant.Now(BootTimeProvider.Instance) < pump.HoldsFor)
-        {
-            Thread.Sleep(5);
-        }
-
-        Assert.True(thread.Stop(Patience));
-        Assert.InRange(pump.Turns, 2, 20);
-    }
-
-    [Fact]
     public void Parker_PermitGivenBefore_EndsTheNextSleepAtOnce_AndOnlyThat()
     {
         var parker = new Parker();
@@ -147,13 +128,11 @@ public class PumpThreadTests
 
         public bool Throws { get; init; }
 
-        public Instant HoldsFor { get; init; } = Instant.Zero;
-
         public int Turns { get; private set; }
 
         public override string Name => "counting";
 
-        public override Instant NextDue => Holds && HoldsFor < Due ? HoldsFor : Due;
+        public override Instant NextDue => Due;
 
         public void Post() => _mailbox.Post(1);
 
@@ -171,15 +150,13 @@ public class PumpThreadTests
                 DueSeen.Set();
             }
 
-            Holds = Instant.Now(BootTimeProvider.Instance) < HoldsFor;
             List<int> mail = _mailbox.Drain();
             foreach (int item in mail)
             {
                 Handled.Add(item);
             }
 
-            // A pump that holds and says it has more to do would turn without end, were it not let to sleep.
-            return mail.Count > 0 || Holds;
+            return mail.Count > 0;
         }
     }
 }

@@ -7,7 +7,7 @@ namespace Kv.Server.Tests;
 public sealed class StoreHistoryTests
 {
     [Fact]
-    public async Task Sample_SumsTheRequestMetrics()
+    public void Sample_SumsTheRequestMetrics()
     {
         var requests = new RequestMetrics();
         requests.Record(RequestKind.Get, new Response(), nanoseconds: 1, []);
@@ -18,6 +18,5 @@ public sealed class StoreHistoryTests
 
         Assert.Equal((2UL, 1UL, 1UL, 1UL), (sample.Reads, sample.Writes, sample.Rerouted, sample.Failed));
         Assert.Equal(MetricsCollector.Bounds.Select(bound => bound < 0.003 ? 1UL : 2), sample.Buckets);
-        Assert.Equal(sample, Dashboard.MetricsText.Parse(await requests.RenderAsync(), unixMs: 0));
     }
 }

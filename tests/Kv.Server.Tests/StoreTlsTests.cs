@@ -157,9 +157,10 @@ public sealed class StoreTlsTests : IDisposable
             FromIncarnation = 1,
             ToStoreId = 1,
             ProtocolVersion = Protocol.ProtocolVersion.Newest,
+            NewestProtocol = Protocol.ProtocolVersion.Newest,
         };
         using IDuplexCall<StoreEnvelope, Welcome> call =
-            await witness.OpenStreamAsync(PeerMethods.Exchange, false, Token);
+            await witness.OpenStreamAsync(PeerMethods.Exchange, false, first: null, Token);
         await call.WriteAsync(new StoreEnvelope { Hello = hello });
         await call.ReadAsync();
         await call.WriteAsync(new() { Life = 1, Heartbeat = new() { Info = self, KnownStores = { gone } } });

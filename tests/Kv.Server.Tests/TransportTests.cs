@@ -166,7 +166,10 @@ public class TransportTests
         Assert.Equal(
             $"protocol 99 is active in the cluster, and the binary of store 2 supports up to {ProtocolVersion.Newest}: "
                 + "upgrade store 2",
-            await RefusalAsync(peer, static hello => hello.ProtocolVersion = 99));
+            await RefusalAsync(peer, static hello => hello.ProtocolVersion = hello.NewestProtocol = 99));
+        Assert.Equal(
+            "store 1 runs 0.6.0, and a rolling upgrade needs 0.7.0 or later: upgrade store 1",
+            await RefusalAsync(peer, static hello => hello.From.Version = "0.6.0"));
         Assert.Contains("names itself 2", await RefusalAsync(peer, static h => h.FromStoreId = 2),
             StringComparison.Ordinal);
         Assert.Contains("no lane 7", await RefusalAsync(peer, static h => h.Lane = (Lane)7), StringComparison.Ordinal);
@@ -192,6 +195,19 @@ public class TransportTests
         ProtocolInForce late = caller < called ? identity.Protocol : peer.Identity.Protocol;
         Assert.True(late.HasNews);
         Assert.Equal(ProtocolVersion.Oldest, late.Current);
+    }
+
+    [Theory]
+    [InlineData("0.7.0")]
+    [InlineData("0.10.0")]
+    public void CallerHeldBelowTheOldestProtocol_IsAccepted_AndLearnsTheOldest(string release)
+    {
+        StoreIdentity called = Identity(2, incarnation: 1, ProtocolVersion.Oldest);
+        Hello hello = Identity(1, incarnation: 1).Hello(new StoreId(2), Lane.Append);
+        (hello.ProtocolVersion, hello.NewestProtocol, hello.From.Version) = (6, ProtocolVersion.Oldest, release);
+
+        Assert.Null(called.Check(hello));
+        Assert.Equal(ProtocolVersion.Oldest, called.Welcome(held: null).ProtocolVersion);
     }
 
     [Fact]

@@ -46,14 +46,9 @@ public sealed partial class SimCluster
         }
     }
 
-    /// <summary>Every copy catches up, unless the cluster is not fully upgraded.</summary>
+    /// <summary>Every copy catches up.</summary>
     private void CheckWatchers()
     {
-        if (_stores.Exists(static store => store.Store?.Protocol.Current < ProtocolVersion.Watch))
-        {
-            return;
-        }
-
         Func<string?>[] checks = [.. _watchers.Select(static watcher => watcher.ExpectAll())];
         for (int i = 0; i < ConvergeSeconds && checks.Any(static whyNot => whyNot() is not null); i++)
         {

@@ -210,8 +210,7 @@ public sealed class SimNetwork
         }
 
         // Through bytes, as on the wire: nothing is shared between stores, and what does not survive encoding shows.
-        bool isOld = Math.Min(from.Program, _stores[to.Value].Program) < ProtocolVersion.Lives;
-        byte[] bytes = Damage(isOld ? ProtocolCheck.AsOfTheFirstRelease(envelope) : envelope).ToByteArray();
+        byte[] bytes = Damage(envelope).ToByteArray();
         var incarnation = new Incarnation(from.Info.Incarnation);
         string name = _names[(source * _endpoints) + target];
         void DeliverAfter(long ns) => _events.After(ns, name, () => Deliver(to, from.Id, incarnation, lane, bytes));
@@ -241,37 +240,19 @@ public sealed class SimNetwork
     /// <summary>Flips a bit in the payload of an entry: what the entry's own CRC must catch (Bytes law).</summary>
     private StoreEnvelope Damage(StoreEnvelope envelope)
     {
-        bool any = envelope.Appends is [{ Payloads: [.., { Length: > 0 }] }];
-        foreach (RaftMessage message in envelope.Messages)
-        {
-            any |= message.Entries.Count > 0 && message.Entries[^1].Data.Length > 0;
-        }
-
-        if (!any || !_faults.Strikes(FaultKind.PayloadCorrupt, _options.Rates.Corrupt))
+        if (envelope.Appends is not [{ Payloads: [.., { Length: > 0 }] }]
+            || !_faults.Strikes(FaultKind.PayloadCorrupt, _options.Rates.Corrupt))
         {
             return envelope;
         }
 
         DeterministicRandom random = _faults.RandomOf(FaultKind.PayloadCorrupt);
         StoreEnvelope damaged = envelope.Clone();
-        if (damaged.Appends is [{ Payloads: var payloads }])
-        {
-            int at = random.Next(payloads.Count);
-            at = payloads[at].IsEmpty ? payloads.Count - 1 : at;
-            payloads[at] = WithFlippedBit(payloads[at], random);
-            return damaged;
-        }
-
-        foreach (RaftMessage message in damaged.Messages)
-        {
-            if (message.Entries.Count > 0 && message.Entries[^1].Data.Length > 0)
-            {
-                message.Entries[^1].Data = WithFlippedBit(message.Entries[^1].Data, random);
-                return damaged;
-            }
-        }
-
-        throw Invariant.Unreachable(any);
+        IList<ByteString> payloads = damaged.Appends[0].Payloads;
+        int at = random.Next(payloads.Count);
+        at = payloads[at].IsEmpty ? payloads.Count - 1 : at;
+        payloads[at] = WithFlippedBit(payloads[at], random);
+        return damaged;
     }
 
     private static ByteString WithFlippedBit(ByteString payload, DeterministicRandom random)

@@ -91,11 +91,6 @@ public sealed record SimOptions
     public TextWriter? StoreLog { get; init; }
 
     /// <summary>
-    /// Stores begin with programs of the first release, and each is updated within this time; 0 = all are new.
-    /// </summary>
-    public int UpdatedWithinMs { get; init; }
-
-    /// <summary>
     /// Stores begin with the previous protocol, and are upgraded, restarted and rolled back within this time; 0 = no.
     /// </summary>
     public int RolledBackWithinMs { get; init; }
@@ -197,7 +192,7 @@ public sealed record SimOptions
         world = world with { ChangesPolicy = world.Seed % 3 == 0, HasUnequalDisks = hasUnequalDisks };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
         world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
-        if (world is { Load.RangeShare: 0, UpdatedWithinMs: 0 } && world.Seed % 5 < 2)
+        if (world.Load.RangeShare == 0 && world.Seed % 5 < 2)
         {
             world = world with { FairLockCallers = 4 };
         }
@@ -214,7 +209,7 @@ public sealed record SimOptions
         // Clocks that drift by percents measure no round trips.
         Sickness last = ClockDrift == 0 ? Sickness.AllLinksSlow : Sickness.NarrowRepair;
         var sickness = (Sickness)(1 + new DeterministicRandom(Seed ^ 0x5349_434b_5349_434b).Next((int)last));
-        bool mayLoseRegion = this is { Stores: > 3, PeersPerRegion: 3, Regions: > 2, UpdatedWithinMs: 0 };
+        bool mayLoseRegion = this is { Stores: > 3, PeersPerRegion: 3, Regions: > 2 };
         return this with
         {
             Sickness = mayLoseRegion && Seed % 4 < 2 ? Sickness.LostRegion : sickness,
@@ -232,22 +227,18 @@ public sealed record SimOptions
         Stores = 5,
         PeersPerRegion = 3,
         Regions = Math.Max(Regions, 5),
-        UpdatedWithinMs = 0,
     };
 
-    /// <summary>The same world with transactions that scan. They need the newest protocol, and their rows.</summary>
+    /// <summary>The same world with transactions that scan. They need their rows.</summary>
     public SimOptions WithScans() => this with
     {
-        UpdatedWithinMs = 0,
-        RolledBackWithinMs = 0,
         Load = Load with { ScanningShare = 0.15 + (Seed % 11 * 0.05), RangeShare = 0 },
     };
 
-    /// <summary>The same world with parallel commits, also soon after views. They need the newest protocol.</summary>
+    /// <summary>The same world with parallel commits, also soon after views.</summary>
     public SimOptions WithParallelCommits() => this with
     {
         PrefersParallelCommits = true,
-        UpdatedWithinMs = 0,
         Load = Load with { TransactionShare = Math.Max(Load.TransactionShare, 0.2), RangeShare = 0 },
         Store = Store with { StagingAfterViewMs = 50L << (int)(Seed % 5) },
     };
@@ -258,7 +249,6 @@ public sealed record SimOptions
     public SimOptions WithStandby() => this with
     {
         HasStandby = true,
-        UpdatedWithinMs = 0,
         RolledBackWithinMs = 0,
         Store = Store with { WatchRingBytes = 256L << (int)(Seed % 13), WatchKeepMs = 1_000L << (int)(Seed % 5) },
     };
@@ -272,7 +262,7 @@ public sealed record SimOptions
     /// </summary>
     private static SimOptions DrawCorruptionDuringMoves(SimOptions world)
     {
-        bool isChosen = world.Seed % 12 == 7 && world is { UpdatedWithinMs: 0, RolledBackWithinMs: 0 };
+        bool isChosen = world.Seed % 12 == 7 && world.RolledBackWithinMs == 0;
         return !isChosen ? world : world with
         {
             Stores = 5,
@@ -302,18 +292,11 @@ public sealed record SimOptions
         };
         var operation = new DeterministicRandom(world.Seed ^ 0x524f_4c4c_4241_434b);
         world = world with { ChecksReadiness = operation.Chance(0.5) };
-        return random.Chance(0.8) ? DrawViews(DrawTransactions(world with
+        return DrawViews(DrawTransactions(world with
         {
-            RolledBackWithinMs = operation.Chance(0.15) ? operation.Next(1, world.FaultSeconds + 1) * 1_000 : 0,
+            RolledBackWithinMs = random.Chance(0.8) ? 0 : operation.Next(1, world.FaultSeconds + 1) * 1_000,
             Load = world.Load with { ExpiringShare = expiring, GrowthShare = growth, LockShare = locks },
-        }))
-        : world with
-        {
-            UpdatedWithinMs = random.Next(1, world.FaultSeconds + 1) * 1_000,
-
-            // The first release does not notice it (Life law).
-            Faults = new SortedSet<FaultKind>(world.Faults.Where(static kind => kind != FaultKind.FolderIsOldCopy)),
-        };
+        }));
     }
 
     /// <summary>Their keys lie between the others: ranges would be deleted under them.</summary>
@@ -329,7 +312,7 @@ public sealed record SimOptions
     private static SimOptions DrawRaces(SimOptions world)
     {
         var random = new DeterministicRandom(world.Seed ^ 0x5241_4345_5241_4345);
-        bool isNarrow = random.Chance(0.35) && world.UpdatedWithinMs == 0;
+        bool isNarrow = random.Chance(0.35);
         LoadOptions wide = world.Load with
         {
             ReadBackShare = random.NextDouble() * 0.6,
@@ -345,9 +328,7 @@ public sealed record SimOptions
             : world;
 
     private static SimOptions DrawScans(SimOptions world) =>
-        world is { Load.TransactionShare: > 0, RolledBackWithinMs: 0 } && world.Seed % 7 < 3
-            ? world.WithScans()
-            : world;
+        world.Load.TransactionShare > 0 && world.Seed % 7 < 3 ? world.WithScans() : world;
 
     private static SimOptions DrawWatchers(SimOptions world)
     {

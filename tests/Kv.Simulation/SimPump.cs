@@ -178,7 +178,7 @@ public sealed class SimPump
         _hasMissedTurn = false;
         bool worked = _pump.RunOnce();
         _isTurning = false;
-        if (_hasMissedTurn || (worked && !_pump.Holds))
+        if (_hasMissedTurn || worked)
         {
             Wake();
         }

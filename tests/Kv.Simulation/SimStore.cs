@@ -100,9 +100,7 @@ public sealed class SimStore
         _random = random;
         _network = network;
         _checker = checker;
-        Program = options.UpdatedWithinMs > 0 ? ProtocolVersion.Oldest
-            : options.RolledBackWithinMs > 0 ? ProtocolVersion.Newest - 1
-            : ProtocolVersion.Newest;
+        Program = NextProgram = options.RolledBackWithinMs > 0 ? ProtocolVersion.Oldest : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
         Volume = options.HasUnequalDisks
             ? new SimVolume(new DeterministicRandom(options.Seed ^ (info.Id << 48)), world, options.FaultSeconds)
@@ -125,11 +123,8 @@ public sealed class SimStore
     /// <summary>The newest protocol version that its program knows.</summary>
     public uint Program { get; private set; }
 
-    /// <summary>Its next start is with a new program.</summary>
-    public bool IsToBeUpdated { get; set; }
-
-    /// <summary>Its next start is with a binary of the previous protocol.</summary>
-    public bool IsToBeRolledBack { get; set; }
+    /// <summary>The same for its next start.</summary>
+    public uint NextProgram { get; set; }
 
     /// <summary>The store's own verdict; null = ready.</summary>
     public string? WhyNotReady { get; private set; }
@@ -197,12 +192,6 @@ public sealed class SimStore
         using MemoryEngine engine = MemoryEngine.Open(_engineDisk);
         using IEngineBatch batch = engine.NewBatch();
         StoreMeta.AddBirths(batch, regions.Where(region => region.PeerOn(Id) is not null), Program);
-        if (Program == ProtocolVersion.Oldest)
-        {
-            // The first release has no such row.
-            batch.Delete(ColumnFamily.Meta, MetaKeys.Protocol);
-        }
-
         engine.Write(batch, sync: true);
     }
 
@@ -227,7 +216,7 @@ public sealed class SimStore
     {
         Invariant.Require(_store is null);
         Life++;
-        Program = IsToBeUpdated ? ProtocolVersion.Newest : IsToBeRolledBack ? ProtocolVersion.Newest - 1 : Program;
+        Program = NextProgram;
         WhyNotReady = "starting";
         Info = Info.Clone();
         Info.Incarnation++;

@@ -55,7 +55,7 @@ internal sealed class PumpHost : IThreadPoolWorkItem, IAsyncDisposable
             bool isLast = Volatile.Read(ref _stopAsked) == 1;
             try
             {
-                while (_pump.RunOnce() && !_pump.Holds)
+                while (_pump.RunOnce())
                 {
                 }
 

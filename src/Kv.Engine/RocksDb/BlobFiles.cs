@@ -26,9 +26,6 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
 
     public long ValueBytesMin => options.BlobBytesMin > 0 ? options.BlobBytesMin : long.MaxValue;
 
-    /// <summary>Earlier releases can read blob files, but would lose them in a repair.</summary>
-    public Func<bool> AreAllowed { get; set; } = static () => false;
-
     public void CountWrite(long bytes, long largeBytes)
     {
         Interlocked.Add(ref _writtenBytes, bytes);
@@ -48,7 +45,7 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
     {
         lock (Beginning)
         {
-            _mayExist = _mayExist || (AreWritesMostlyLarge() && AreAllowed());
+            _mayExist = _mayExist || AreWritesMostlyLarge();
         }
 
         if (!_mayExist)

@@ -356,9 +356,6 @@ public sealed unsafe class RocksDbEngine : IEngine
     public IEngineIterator WalkKeys(byte[] start, byte[] end) =>
         OpenIterator(ColumnFamily.Data, start, end, WalkKind.Keys);
 
-    /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
-    public void AllowBlobFiles(Func<bool> when) => State.Blobs.AreAllowed = when;
-
     public TableFormat TableFormat => TableFormat.RocksDb;
 
     public IEngineTableWriter NewTableWriter(string path) => new RocksDbTableWriter(Database, path);

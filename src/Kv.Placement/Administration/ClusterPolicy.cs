@@ -75,11 +75,8 @@ internal sealed class ClusterPolicy(IPlacementState state, RecordWriter records,
         });
     }
 
-    private string? WhyNot(Policy old, AccessPolicy next, string user) =>
-        state.ProtocolInForce < ProtocolVersion.Access
-            ? $"users and roles need protocol {ProtocolVersion.Access}: upgrade every store to 0.3.0 and finalize the "
-                + "upgrade"
-        : (old.Mode == AccessMode.On || next.Mode == AccessMode.On) && user != Policy.StoreUser
+    private static string? WhyNot(Policy old, AccessPolicy next, string user) =>
+        (old.Mode == AccessMode.On || next.Mode == AccessMode.On) && user != Policy.StoreUser
             && !((old.Mode == AccessMode.On || user != Policy.Anonymous)
                 && old.Find(user) is { } known && old.RightsOf(known).IsAdmin)
             ? "mode on needs an administrator's credentials, so that nobody is locked out: give --token-file or --cert"

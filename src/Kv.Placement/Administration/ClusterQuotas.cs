@@ -10,7 +10,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Placement.Administration;
 
-internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, StoreTable stores, Action<string> log)
+internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Action<string> log)
 {
     /// <summary>The time for leaders to measure and report the parts of a region that has split or merged.</summary>
     private const int MeasuringMs = 10_000;
@@ -95,13 +95,8 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Sto
             return $"the prefix of a quota has 1 to {QuotaRules.PrefixBytesMax} bytes, not {request.Prefix.Length}";
         }
 
-        if (isNew && _record.Quotas.Count == QuotaRules.CountMax)
-        {
-            return $"the cluster has {QuotaRules.CountMax} quotas, which is the limit: remove one first";
-        }
-
-        return isNew && stores.All.FirstOrDefault(static store => !store.IsGivenUp && store.IsBefore070) is { } old
-            ? $"store {old.Id} would not enforce a quota: upgrade every store to 0.7.0 first"
+        return isNew && _record.Quotas.Count == QuotaRules.CountMax
+            ? $"the cluster has {QuotaRules.CountMax} quotas, which is the limit: remove one first"
             : null;
     }
 

@@ -1,5 +1,4 @@
 using Kv.Placement.Driver;
-using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
@@ -20,12 +19,11 @@ internal sealed class StandbyRecorder(RecordWriter records)
     public void Load(StandbyRecord record) => Progress = record.Progress;
 
     /// <summary>No earlier write of the record may be in progress.</summary>
-    public void Record(RecordStandbyRequest request, uint protocol, Action<Answer<RecordStandbyResponse>> done)
+    public void Record(RecordStandbyRequest request, Action<Answer<RecordStandbyResponse>> done)
     {
-        if (protocol < ProtocolVersion.Standby || request.Progress?.Id.Length > IdCharsMax)
+        if (request.Progress?.Id.Length > IdCharsMax)
         {
-            done(Answer<RecordStandbyResponse>.No(
-                $"a standby needs protocol {ProtocolVersion.Standby}, and an id of up to {IdCharsMax} characters"));
+            done(Answer<RecordStandbyResponse>.No($"a standby's id has up to {IdCharsMax} characters"));
             return;
         }
 

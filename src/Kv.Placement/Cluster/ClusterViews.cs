@@ -74,7 +74,7 @@ internal sealed class ClusterViews(Leadership lead)
             return default;
         }
 
-        Slowness? slowness = lead.Liveness.IsUp(store) ? store.Stutter.Current ?? report.Slowness : null;
+        Slowness? slowness = lead.Liveness.IsUp(store) ? report.Slowness : null;
         return StoreHealth.Judge(report.Crowded, report.DiskFull, slowness, store.Links);
     }
 
@@ -139,14 +139,10 @@ internal sealed class ClusterViews(Leadership lead)
         return space.Receive(arriving).Give(leaving);
     }
 
-    /// <summary>A store before 0.7.0 says only whether it is low on space, and how much is free.</summary>
-    private static long SpareBytesOf(StoreReport? report) => report switch
-    {
-        { HasSpareBytes: true } => Math.Clamp(report.SpareBytes, -StoreSpace.UnlimitedBytes, StoreSpace.UnlimitedBytes),
-        { Crowded: true } or { DiskFull: true } => 0,
-        { FreeBytes: > 0 } => (long)Math.Min(report.FreeBytes, StoreSpace.UnlimitedBytes),
-        _ => StoreSpace.UnlimitedBytes,
-    };
+    /// <summary>A store without a disk reports no spare bytes.</summary>
+    private static long SpareBytesOf(StoreReport? report) => report is { HasSpareBytes: true }
+        ? Math.Clamp(report.SpareBytes, -StoreSpace.UnlimitedBytes, StoreSpace.UnlimitedBytes)
+        : StoreSpace.UnlimitedBytes;
 
     private Picture Draw(IReadOnlyList<StoreView> stores)
     {

@@ -55,12 +55,6 @@ internal sealed class StoreEntry(StoreRecord record)
     /// <summary>As the last scheduling round counted them.</summary>
     public LinkCounts Links { get; set; }
 
-    /// <summary>Release 0.7.0 has the protocol of 0.6.0, so only the reported version shows this.</summary>
-    public bool IsBefore070 =>
-        Version.TryParse(Load?.Info?.Version, out Version? version) && version < new Version(0, 7);
-
-    public ReportedStutter Stutter { get; } = new();
-
     /// <summary>What the placement rules say of it; a new value when its labels or the rules change.</summary>
     public StorePlace Place { get; set; } = StorePlace.None;
 
@@ -112,7 +106,6 @@ internal sealed class StoreEntry(StoreRecord record)
         Sequence = report.Sequence;
         Reported = true;
         Load = report;
-        Stutter.Add(report.LogMs);
         Stopping = report.Stopping;
         Stalled = report.Stalled;
     }

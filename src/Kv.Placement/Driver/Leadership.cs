@@ -36,7 +36,7 @@ internal sealed class Leadership
         Standby = new StandbyRecorder(Records);
         Pairing = new PairingRecorder(Records);
         Stores = new StoreTable(this);
-        Quotas = new ClusterQuotas(Records, Regions, Stores, Log);
+        Quotas = new ClusterQuotas(Records, Regions, Log);
         Liveness = new Liveness(this);
         Addresses = new AddressClaims(Stores, Liveness);
         Links = new StoreLinks(Stores, Liveness, driver);

@@ -326,7 +326,7 @@ public sealed class PlacementDriver : Pump
     public void Ask(RecordStandbyRequest request, Action<Answer<RecordStandbyResponse>> done) => Post(
         done,
         lead => lead.AfterRecord(
-            PlacementRecords.StandbyKey, done, () => lead.Standby.Record(request, lead.Protocol.InForce, done)));
+            PlacementRecords.StandbyKey, done, () => lead.Standby.Record(request, done)));
 
     /// <summary>Reads or changes what this cluster keeps about its primary.</summary>
     public void Ask(PairRequest request, Action<Answer<PairResponse>> done) =>

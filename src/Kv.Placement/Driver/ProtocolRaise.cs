@@ -26,14 +26,10 @@ internal sealed class ProtocolRaise(Leadership lead)
     public void Load(ProtocolRecord record) => _recorded = record.Version;
 
     /// <summary>Why a joining store cannot be taken in; null = it can.</summary>
-    public string? WhyNotJoin(JoinRequest request)
-    {
-        // Programs that do not say what they know may know this one.
-        uint knows = request.NewestProtocol == 0 ? ProtocolVersion.Lives : request.NewestProtocol;
-        return knows >= InForce ? null
-            : $"protocol {InForce} is active in the cluster, and this binary supports up to {knows}: start a newer "
-                + "version";
-    }
+    public string? WhyNotJoin(JoinRequest request) => request.NewestProtocol >= InForce
+        ? null
+        : $"protocol {InForce} is active in the cluster, and this binary supports up to {request.NewestProtocol}: "
+            + "start a newer version";
 
     /// <summary>Goes one step further: tells what was recorded, or records what all stores know by now.</summary>
     public void Advance()

@@ -77,13 +77,8 @@ internal sealed class StateLoader(Leadership lead)
         {
             PlacementRecords.Put(PlacementRecords.ClusterKey, cluster),
             PlacementRecords.Put(PlacementRecords.IdBlockKey, new IdBlockRecord { End = seed.NextId }),
+            PlacementRecords.Put(PlacementRecords.ProtocolKey, new ProtocolRecord { Version = seed.ProtocolVersion }),
         };
-        if (seed.ProtocolVersion > 0)
-        {
-            var protocol = new ProtocolRecord { Version = seed.ProtocolVersion };
-            mutations.Add(PlacementRecords.Put(PlacementRecords.ProtocolKey, protocol));
-        }
-
         foreach (StoreInfo founder in seed.Founders)
         {
             var record = new StoreRecord { Store = PlacementRecords.Lasting(founder) };

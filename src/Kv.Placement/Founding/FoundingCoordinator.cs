@@ -330,9 +330,9 @@ internal sealed class FoundingCoordinator(
         FoundingPlan plan =
             _wish!.Plan(clusterId, [.. _inspected.Select(static i => i.Store)], options.LeaseMs, options.LeaseDriftMs);
         plan.ProtocolVersion = _inspected.Min(static founder => founder.NewestProtocol);
-        if (plan is { Policy: not null, ProtocolVersion: < ProtocolVersion.Access })
+        if (plan.ProtocolVersion < ProtocolVersion.Oldest)
         {
-            End(FoundingReply<InitResponse>.Refused("a first administrator needs 0.3.0 on every initial store"));
+            End(FoundingReply<InitResponse>.Refused("the binary of an initial store is too old: upgrade it"));
             return;
         }
 

@@ -124,7 +124,7 @@ internal sealed class SelfBootstrap(
     {
         null => reply.Failure ?? reply.Refusal ?? "no response",
         { Joining: true } => "it is joining a cluster",
-        { ClusterId: 0, PlanHash: 0 } => "it lacks the setting cluster.founders, or is older than 0.4.0",
+        { ClusterId: 0, PlanHash: 0 } => "it lacks the setting cluster.founders",
         { ClusterId: 0 } other when other.PlanHash != _wish.Hash =>
             "it has other values for cluster.founders, cluster.initialSplitKeys or cluster.adminTokenFile",
         _ => null,

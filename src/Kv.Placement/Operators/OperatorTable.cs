@@ -38,8 +38,6 @@ internal sealed class OperatorTable(Leadership lead)
 
     public Operator? Find(RegionId region) => _open.GetValueOrDefault(region);
 
-    public Operator? FindMergeInto(RegionId region) => _merges.GetValueOrDefault(region);
-
     public Operator? FindById(ulong id) => _open.Values.FirstOrDefault(open => open.Id == id);
 
     /// <summary>Open operators of a kind that placement began by itself.</summary>

@@ -43,7 +43,6 @@ internal sealed class Patrol(Leadership lead)
     public void SeeStores()
     {
         CountLinks();
-        ReportedStutter.Judge([.. lead.Stores.All.Where(store => store.Reported && lead.Liveness.IsUp(store))]);
         IReadOnlyList<StoreView> before = lead.Views.StoresSeen;
         List<StoreView> stores = [.. lead.Stores.All.Select(lead.Views.Of)];
         lead.Views.See(stores);

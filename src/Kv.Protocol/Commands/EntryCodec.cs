@@ -46,16 +46,13 @@ public static partial class EntryCodec
     /// <summary>Writes with any other kind of mutation; only they are of this version (Apply law).</summary>
     public const byte GuardedVersion = 2;
 
-    /// <summary>
-    /// Writes with a kind of mutation that is newer than <see cref="ProtocolVersion.Lives"/>; only they are of this
-    /// version, so that nothing changes for older stores before they all know it (Apply law).
-    /// </summary>
+    /// <summary>Writes with a kind of mutation from <see cref="MutationKind.PutExpiring"/> on.</summary>
     public const byte ExpiringVersion = 3;
 
-    /// <summary>Writes with a put that keeps the TTL (<see cref="ProtocolVersion.KeptTtl"/>).</summary>
+    /// <summary>Writes with a put that keeps the TTL.</summary>
     public const byte KeepingVersion = 4;
 
-    /// <summary>The mutations of a step with range intents (<see cref="ProtocolVersion.RangeIntents"/>).</summary>
+    /// <summary>The mutations of a step with range intents.</summary>
     public const byte RangeVersion = 5;
 
     /// <summary>
@@ -186,7 +183,7 @@ public static partial class EntryCodec
         return output.WrittenSpan.ToArray();
     }
 
-    /// <summary>Lets an encoded command pass a read-only region (<see cref="ProtocolVersion.WriteModes"/>).</summary>
+    /// <summary>Lets an encoded command pass a read-only region.</summary>
     public static void MarkFromStandbyService(Span<byte> command) => command[0] |= CommandReader.StandbyServiceBit;
 
     /// <summary>Lets only a primary execute an encoded command (<see cref="ProtocolVersion.OneCluster"/>).</summary>
@@ -194,9 +191,6 @@ public static partial class EntryCodec
 
     /// <summary>Changes an encoded command.</summary>
     public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;
-
-    /// <summary>The same, as the store in the package KvStore.Testing 0.4.0 calls it.</summary>
-    public static void AddOptions(byte[] command, OutcomeOptions options) => AddOptions(command.AsSpan(), options);
 
     /// <summary>One entry of encoded commands, in order.</summary>
     public static byte[] EncodeEntry(ulong regionVersion, ulong regionTime, ReadOnlySpan<byte[]> commands)

@@ -1,9 +1,6 @@
 namespace Kv.Protocol.Commands;
 
-/// <summary>
-/// How a command records its outcome (<see cref="ProtocolVersion.KeyedOutcomes"/>). The values are added to the
-/// command's kind, so an older store stops before it (Apply law).
-/// </summary>
+/// <summary>How a command records its outcome. The values are added to the command's kind.</summary>
 [Flags]
 public enum OutcomeOptions : byte
 {

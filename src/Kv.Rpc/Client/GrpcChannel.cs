@@ -98,13 +98,6 @@ public sealed class GrpcChannel : IDisposable
         }
     }
 
-    /// <summary>Opens a stream without a first message. The stores in released packages call this.</summary>
-    public ValueTask<IDuplexCall<TRequest, TResponse>> OpenStreamAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken)
-        where TRequest : class, IMessage<TRequest>
-        where TResponse : class, IMessage<TResponse> =>
-        OpenStreamAsync(method, prefersFraming, first: null, cancellationToken);
-
     /// <summary>
     /// Opens a framed stream if that is wanted and the server speaks it, or else gRPC. A port serves one method
     /// that way. A framed stream ends by its token or its own Dispose, not with the channel.

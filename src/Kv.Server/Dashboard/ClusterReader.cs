@@ -156,17 +156,11 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         return JsonSerializer.SerializeToUtf8Bytes(stores, DashboardJson.Default.StoreSamplesArray);
     }
 
-    /// <summary>The page gets samples in place of the metrics. A store of 0.3.0 sends none.</summary>
+    /// <summary>The page gets samples in place of the metrics.</summary>
     private async Task<DiagnoseResponse?> DiagnoseAsync(StoreInfo store, bool hasHistory)
     {
         DiagnoseResponse? response = await TryAsync(
             Store(store.ClientAddress).DiagnoseAsync(new DiagnoseRequest { Brief = true, History = hasHistory }));
-        if (response is { Samples.Count: 0 })
-        {
-            long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-            response.Samples.Add(MetricsText.Parse(response.Metrics, unixMs));
-        }
-
         response?.Metrics = "";
         return response;
     }

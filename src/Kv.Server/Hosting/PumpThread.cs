@@ -144,7 +144,7 @@ internal sealed class PumpThread : IThreadPoolWorkItem
         try
         {
             BeforeTurn?.Invoke(_pump.Name);
-            return !_stopping && _pump.RunOnce() && !_pump.Holds;
+            return !_stopping && _pump.RunOnce();
         }
 #pragma warning disable CA1031 // Whatever a turn throws ends the process; the host decides how.
         catch (Exception e)

@@ -239,9 +239,7 @@ internal sealed class ServerProcess : IDisposable
             remote, pump, own, _door,
             sink => new(observer, sink, own, new(callers.Guard, own, null, [])) { IsPaid = true },
             _access.Token);
-        var router = new Router(
-            _client, diagnostics.Requests.Gateway, TimeProvider.System,
-            _readiness, () => _serving?.Store.Protocol.Current ?? 0)
+        var router = new Router(_client, diagnostics.Requests.Gateway, TimeProvider.System, _readiness)
         {
             ClusterId = () => _door.ClusterId,
         };

@@ -78,7 +78,6 @@ internal sealed class ServingStore
         IdentityRecord record = folder.Meta.LoadIdentity();
         Invariant.Require(record.ClusterId != 0 && record.StoreId != 0);
         ProtocolInForce protocol = folder.Meta.LoadProtocol();
-        (folder.Engine as RocksDbEngine)?.AllowBlobFiles(() => protocol.Current >= Protocol.ProtocolVersion.BlobFiles);
         ISharedLog log = folder.OpenLog(record, loggers.CreateLogger("store"));
         StoreIdentity identity = StoreParts.BeginIncarnation(
             folder.Meta, record, self, protocol,

@@ -81,7 +81,7 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
         try
         {
             identity.Protocol.Hear(hello.ProtocolVersion);
-            await responses.WriteAsync(identity.Welcome(hello, receiver.Remembered(from)), current.Token);
+            await responses.WriteAsync(identity.Welcome(receiver.Remembered(from)), current.Token);
             var incarnation = new Incarnation(hello.FromIncarnation);
             _onCalled?.Invoke(from, incarnation);
 

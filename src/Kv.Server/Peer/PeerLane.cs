@@ -207,7 +207,7 @@ internal sealed class PeerLane : IAsyncDisposable
                 await _queue.Reader.WaitToReadAsync(cancellationToken);
                 using var broken = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                 using IDuplexCall<StoreEnvelope, Welcome> call = await _channel.OpenStreamAsync(
-                    PeerMethods.Exchange, PrefersFraming && _lane == Lane.Append, broken.Token);
+                    PeerMethods.Exchange, PrefersFraming && _lane == Lane.Append, first: null, broken.Token);
                 await OpenAsync(call);
                 wasOpen = true;
                 _stop.OnStreamOpened();

@@ -23,15 +23,12 @@ internal sealed record StoreIdentity(ClusterId Cluster, StoreInfo Self, Protocol
         From = Self,
     };
 
-    /// <summary>
-    /// Answers a first message that is right. It names what is in force as the caller knows it, if that is newer: one
-    /// of a single version would take anything else for a refusal.
-    /// </summary>
-    public Welcome Welcome(Hello hello, StoreMark? held) => new()
+    /// <summary>Answers a first message that is right.</summary>
+    public Welcome Welcome(StoreMark? held) => new()
     {
         StoreId = Self.Id,
         Incarnation = Self.Incarnation,
-        ProtocolVersion = Math.Max(Protocol.Current, hello.ProtocolVersion),
+        ProtocolVersion = Protocol.Current,
         NewestProtocol = Protocol.Newest,
         Held = held,
     };
@@ -57,13 +54,19 @@ internal sealed record StoreIdentity(ClusterId Cluster, StoreInfo Self, Protocol
         }
 
         return hello.Lane is Lane.Control or Lane.Append or Lane.Snapshot
-            ? WhyNotWith(hello.FromStoreId, hello.ProtocolVersion, hello.NewestProtocol)
+            ? WhyNotWith(hello.FromStoreId, hello.ProtocolVersion, hello.NewestProtocol) ?? WhyTooOld(hello.From)
             : $"{me} knows no lane {(int)hello.Lane}";
     }
 
     /// <summary>Why the store that answered cannot be talked to, by name; null = it can.</summary>
     public string? Check(Welcome welcome) =>
         WhyNotWith(welcome.StoreId, welcome.ProtocolVersion, welcome.NewestProtocol);
+
+    /// <summary>Release 0.6.0 has the oldest protocol too, but would enforce no quota.</summary>
+    private static string? WhyTooOld(StoreInfo? other) =>
+        Version.TryParse(other?.Version, out Version? release) && release < new Version(0, 7)
+            ? $"store {other!.Id} runs {release}, and a rolling upgrade needs 0.7.0 or later: upgrade store {other.Id}"
+            : null;
 
     private string? WhyNotWith(ulong other, uint inForce, uint newest) =>
         Protocol.WhyNotWith(new StoreId(Self.Id), new StoreId(other), inForce, newest);

@@ -121,7 +121,6 @@ internal sealed class GrpcCalls
             case null:
                 break;
             case TooLarge:
-                // The Python package of 0.3.0 matches the start of this text.
                 Set(
                     place!,
                     StatusCode.ResourceExhausted,

@@ -75,8 +75,6 @@ internal sealed class RoutedCall(
 
     public TimeProvider Clock => router.Clock;
 
-    public uint Protocol => router.Protocol();
-
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
     public string? IdempotencyKey => KeyHeader switch
     {

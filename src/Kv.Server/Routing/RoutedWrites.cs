@@ -50,13 +50,6 @@ internal static class RoutedWrites
         var request = new Request { Step = new TransactionStep { Kind = StepKind.Decide, Mutations = { mutations } } };
         await call.AdmitAsync(request);
         TransactionId? once = takesKey ? call.OnceOf(request) : null;
-        if (once is not null && call.Protocol < ProtocolVersion.CommitOnce)
-        {
-            throw GatewayException.Invalid(
-                $"a transaction with an idempotency key needs protocol {ProtocolVersion.CommitOnce}: upgrade every "
-                + "store to 0.3.0 and finalize the upgrade");
-        }
-
         var commit = new CommitOperation(request.Step.Mutations) { Once = once, TimeoutMs = call.LeftMs };
         try
         {
@@ -130,7 +123,7 @@ internal static class RoutedWrites
     public static async ValueTask<WriteResult?> FindOutcomeAsync(
         this RoutedCall call, ByteString key, TransactionId? once)
     {
-        if (once is null || call.Protocol < ProtocolVersion.KeyedOutcomes)
+        if (once is null)
         {
             return null;
         }

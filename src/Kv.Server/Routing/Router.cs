@@ -9,8 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Server.Routing;
 
 /// <summary>What all routed calls of a store share.</summary>
-internal sealed record Router(
-    StoreClient Client, GatewayMetrics Metrics, TimeProvider Clock, Readiness Readiness, Func<uint> Protocol)
+internal sealed record Router(StoreClient Client, GatewayMetrics Metrics, TimeProvider Clock, Readiness Readiness)
 {
     /// <summary>The store stops retrying so long before the deadline, so that the caller learns the reason.</summary>
     private const double MarginMsMax = 250;

@@ -2,7 +2,6 @@
 // idempotency key, the attempts of all copies of the request have one outcome: the first success, or the first giving
 // up (Once law).
 using Google.Protobuf;
-using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Server.Routing;
@@ -12,8 +11,7 @@ namespace Kv.Server.Routing;
 /// <param name="meaning">The same for all copies of the request, and for no other request.</param>
 internal sealed class WriteAttempts(RoutedCall call, ByteString key, Mutation[] meaning)
 {
-    private readonly TransactionId? _once =
-        call.Protocol >= ProtocolVersion.KeyedOutcomes ? call.OnceOf(RequestOf(meaning, isTentative: true)) : null;
+    private readonly TransactionId? _once = call.OnceOf(RequestOf(meaning, isTentative: true));
 
     /// <summary>The outcome is "applied", "condition failed", or "aborted" if a copy has given up.</summary>
     public async ValueTask<WriteResult> TryAsync(params Mutation[] mutations)

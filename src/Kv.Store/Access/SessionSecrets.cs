@@ -25,8 +25,8 @@ internal static class SessionSecrets
     }
 
     /// <summary>
-    /// The client matches the intents of one store with the commit records of another, which may be in another mode or
-    /// of 0.2.0. So the hashed name is always there, and the plain one where it may be.
+    /// The client matches the intents of one store with the commit records of another, which may be in another mode.
+    /// So the hashed name is always there, and the plain one where it may be.
     /// </summary>
     private static ViewStepResult Hide(ViewStepResult opened, bool maySee)
     {

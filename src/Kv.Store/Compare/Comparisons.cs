@@ -29,8 +29,7 @@ internal sealed class Comparisons(LoopParts loop)
 
     public void Tick()
     {
-        if (loop.Options.CompareIntervalMs <= 0 || loop.Context.Protocol.Current < ProtocolVersion.Lives
-            || loop.Now.MsSince(_compareLookAt) < CompareLookMs)
+        if (loop.Options.CompareIntervalMs <= 0 || loop.Now.MsSince(_compareLookAt) < CompareLookMs)
         {
             return;
         }

@@ -58,14 +58,8 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
     {
         Link? link = _links.GetValueOrDefault(from);
         link?.OnEnvelope(envelope, bytes);
-        if (envelope.Heartbeat is not { } heartbeat)
+        if (envelope.Heartbeat is not { Link: not null } heartbeat)
         {
-            return;
-        }
-
-        if (heartbeat.Link is null)
-        {
-            _links.Remove(from);
             return;
         }
 

@@ -1,5 +1,4 @@
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 
 namespace Kv.Store.Lives;
@@ -35,10 +34,8 @@ internal sealed class Greetings(LoopParts loop)
 
         if (envelope.Life == 0)
         {
-            // The answer to a call, which tells what is remembered and nothing else; or a store of the first release,
-            // which says nothing of its lives.
-            return envelope.Held is null && loop.Context.Protocol.Current < ProtocolVersion.Lives
-                && loop.Marks.Find(from) is null;
+            // The answer to a call, which tells what is remembered and nothing else.
+            return false;
         }
 
         if (!loop.Marks.Hears(from, incarnation, envelope))

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Raft;
 using Kv.Store.Wire;
@@ -9,7 +8,7 @@ using Kv.Store.Wire;
 namespace Kv.Store.Loop;
 
 /// <summary>The appends and append responses of one turn. Each store gets its own in their order.</summary>
-/// <param name="context">The active protocol and the options.</param>
+/// <param name="context">Has the options.</param>
 /// <param name="stores">Knows the stores that are lost, which get nothing.</param>
 /// <param name="links">Sends the envelopes.</param>
 /// <param name="traces">Adds the trace contexts of the entries.</param>
@@ -76,19 +75,8 @@ internal sealed class AppendOutbox(
 
     private StoreEnvelope Envelope(ReadOnlySpan<AppendRow> rows)
     {
-        var envelope = new StoreEnvelope();
-        if (context.Protocol.Current >= ProtocolVersion.AppendRows)
-        {
-            envelope.Appends.Add(AppendRow.Encode(rows, _scratch));
-            traces.AddTo(envelope, rows);
-            return envelope;
-        }
-
-        foreach (AppendRow row in rows)
-        {
-            envelope.Messages.Add(row.ToWire());
-        }
-
+        var envelope = new StoreEnvelope { Appends = { AppendRow.Encode(rows, _scratch) } };
+        traces.AddTo(envelope, rows);
         return envelope;
     }
 }

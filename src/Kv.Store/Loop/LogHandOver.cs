@@ -28,8 +28,6 @@ internal sealed class LogHandOver(LoopParts loop)
     /// <summary>Bytes of entries that the cores took in this turn: they join the batch when it ends.</summary>
     private long _takenBytes;
 
-    private long _slowestLogMs;
-
     /// <summary>What joins the next write.</summary>
     public LogBatch Batch => _building.Batch;
 
@@ -60,14 +58,6 @@ internal sealed class LogHandOver(LoopParts loop)
     /// <summary>This process did not run for a while: the time counts as none.</summary>
     public void ForgivePause() => _logHandedAt = loop.Now;
 
-    /// <summary>The longest write since the last call.</summary>
-    public long TakeSlowestMs()
-    {
-        long slowest = _slowestLogMs;
-        _slowestLogMs = 0;
-        return slowest;
-    }
-
     /// <summary>Adds the entries to the next write.</summary>
     public void Append(RegionId region, IReadOnlyList<Entry> entries)
     {
@@ -94,7 +84,6 @@ internal sealed class LogHandOver(LoopParts loop)
         foreach (LogWork work in works)
         {
             _logBusy = false;
-            _slowestLogMs = Math.Max(_slowestLogMs, loop.Now.MsSince(_logHandedAt));
             loop.Slowness.OnSync(_logHandedAt, loop.Now);
             _lastSync = loop.Now;
             for (int place = 0; place < work.Readies.Count; place++)

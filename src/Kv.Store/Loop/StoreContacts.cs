@@ -300,17 +300,14 @@ internal sealed class StoreContacts(LoopParts loop)
             SystemTerm = system.Term,
             ProtocolVersion = loop.Context.Protocol.Current,
             SystemRegion = loop.Peers.Find(RegionId.System)?.Handle.Descriptor.ToMessage(),
-            Access = loop.Context.Protocol.Current < ProtocolVersion.Access || loop.Stores.IsLost(to) ? null
+            Access = loop.Stores.IsLost(to) ? null
                 : _policy.NewsFor(to, Hears(to), runsPlacement: system.Store == loop.Context.Id, loop.Now),
             Link = loop.Links.NewsFor(to, loop.Now),
+            WritePressure = WritePressures.Write(loop.Context.Engine.Backlog),
+            StuckMs = (uint)Math.Min(loop.Progress.StuckMs, uint.MaxValue),
         };
         loop.Slowness.AddTo(envelope.Heartbeat.Link);
         loop.Room.Tell(envelope.Heartbeat);
-        if (loop.Context.Protocol.Current >= ProtocolVersion.FlowControl)
-        {
-            envelope.Heartbeat.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
-            envelope.Heartbeat.StuckMs = (uint)Math.Min(loop.Progress.StuckMs, uint.MaxValue);
-        }
 
         // A lost store learns what it is from this list.
         IReadOnlyList<StoreInfo> others = loop.Stores.Others();

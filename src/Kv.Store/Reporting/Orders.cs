@@ -50,7 +50,7 @@ internal sealed class Orders(LoopParts loop)
         if (orders.ReportAcknowledged != 0)
         {
             VotersMin = (int)orders.VotersMin;
-            loop.Readiness.OnUnreplaced(orders.HasUnreplacedPeers ? orders.UnreplacedPeers : null);
+            loop.Readiness.OnUnreplaced(orders.UnreplacedPeers);
             if (!orders.LacksQuotaUsage)
             {
                 loop.Context.Quotas.Take(orders.Quotas);

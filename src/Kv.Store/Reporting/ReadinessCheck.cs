@@ -19,11 +19,9 @@ internal sealed class ReadinessCheck(
     private const int GraceMs = 3_000;
 
     private const int ProbesPerCheckMax = 512;
-    private const int RepairQuietMs = 15_000;
 
     private readonly Instant _startedAt = Instant.Now(context.Clock);
     private Instant _due;
-    private (int Voters, Instant ChangedAt) _repair;
     private string? _whyNot = "starting";
 
     /// <summary>Replicas of other stores at its address; null = not known. Once it is 0, it stays so.</summary>
@@ -35,12 +33,11 @@ internal sealed class ReadinessCheck(
     /// <summary>Whether some followers lacked committed entries at the last check.</summary>
     public bool CatchesUp { get; private set; } = context.OnReadiness is not null;
 
-    /// <param name="count">Null = placement runs on 0.3.0, and does not count.</param>
-    public void OnUnreplaced(uint? count)
+    public void OnUnreplaced(uint count)
     {
         if (_unreplaced != 0)
         {
-            _unreplaced = count ?? EstimateUnreplaced();
+            _unreplaced = count;
         }
     }
 
@@ -100,25 +97,6 @@ internal sealed class ReadinessCheck(
             : _unreplaced == 1 ? "1 replica of the store that it replaces is not re-created yet"
             : _unreplaced > 1 ? $"{_unreplaced} replicas of the store that it replaces are not re-created yet"
             : null;
-    }
-
-    /// <summary>A repair is taken as finished when this store has replicas, and gets no further ones.</summary>
-    private uint EstimateUnreplaced()
-    {
-        if (!stores.Others().Any(other => context.Self.Replaces(other) && IsCurrent(new StoreId(other.Id))))
-        {
-            return 0;
-        }
-
-        Instant now = Instant.Now(context.Clock);
-        int voters = peers.All.Count(static peer =>
-            peer.Handle.Descriptor.PeerOf(peer.Handle.Self) is { Role: PeerRole.Voter });
-        if (voters == 0 || voters < peers.Count || voters != _repair.Voters)
-        {
-            _repair = (voters, now);
-        }
-
-        return now.MsSince(_repair.ChangedAt) >= RepairQuietMs ? 0 : (uint)Math.Max(1, peers.Count - voters);
     }
 
     private bool IsCurrent(StoreId store) => !stores.IsLost(store);

@@ -198,7 +198,6 @@ internal sealed class Reports(LoopParts loop)
             PlacementTerm = leader.Term,
             Stopping = loop.Transfers.IsStopping || loop.Progress.IsStalled,
             Stalled = loop.Progress.IsStalled,
-            LogMs = (uint)loop.Log.TakeSlowestMs(),
             Slowness = loop.Slowness.Current,
             NewestProtocol = loop.Context.Protocol.Newest,
             CatchesUp = loop.Readiness.CatchesUp,
@@ -251,26 +250,20 @@ internal sealed class Reports(LoopParts loop)
     private void AddCondition(StoreReport report)
     {
         _toldCondition = Condition();
-        if (loop.Context.Protocol.Current >= Protocol.ProtocolVersion.FlowControl)
+        report.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
+        report.NotReady = loop.Readiness.WhyNot ?? "";
+        report.Hangs = loop.Progress.Hangs;
+        foreach ((RegionId region, int perMille) in loop.Snapshots!.Receiving)
         {
-            report.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
-            report.NotReady = loop.Readiness.WhyNot ?? "";
-            report.Hangs = loop.Progress.Hangs;
-            foreach ((RegionId region, int perMille) in loop.Snapshots!.Receiving)
-            {
-                report.Receiving.Add(new SnapshotProgress { RegionId = region.Value, PerMille = (uint)perMille });
-            }
+            report.Receiving.Add(new SnapshotProgress { RegionId = region.Value, PerMille = (uint)perMille });
         }
     }
 
     private void AddSkippingRegions(StoreReport report)
     {
-        if (loop.Context.Protocol.Current >= Protocol.ProtocolVersion.SkippedRows)
+        foreach ((RegionId region, long rows) in loop.ReadLoops.Skipped.Regions())
         {
-            foreach ((RegionId region, long rows) in loop.ReadLoops.Skipped.Regions())
-            {
-                report.Skipping.Add(new SkippingScans { RegionId = region.Value, RowsPerScan = (ulong)rows });
-            }
+            report.Skipping.Add(new SkippingScans { RegionId = region.Value, RowsPerScan = (ulong)rows });
         }
     }
 

@@ -39,8 +39,7 @@ internal sealed class Forwarding(
         int bytes = request.CalculateSize();
 
         // A leader that was not heard since the client lost it is probably down: a definite error serves better.
-        if (context.Protocol.Current >= ProtocolVersion.Forwarding
-            && contacts.All.GetValueOrDefault(leader) is { } contact && Reaches(leader) && !links.IsCongested(leader)
+        if (contacts.All.GetValueOrDefault(leader) is { } contact && Reaches(leader) && !links.IsCongested(leader)
             && now.MsSince(contact.LastHeard) + InFlightMs < request.Unreachable.ForMs
             && _waiting.Count < WaitingMax && _waitingBytes + bytes <= WaitingBytesMax)
         {

@@ -16,10 +16,9 @@ internal static class MutationChecks
     public static RegionError? KnownKey(ReadOnlySpan<byte> key, Limits limits) => Key(key, limits.KnownKeyBytesMax);
 
     /// <summary>Checks a whole write; <paramref name="keys"/> are the internal keys beside its mutations.</summary>
-    public static RegionError? Check(
-        WriteCommand write, Limits limits, ProtocolInForce protocol, out List<byte[]> keys, out bool hasRange)
+    public static RegionError? Check(WriteCommand write, Limits limits, out List<byte[]> keys, out bool hasRange)
     {
-        RegionError? wrong = CheckAnyKinds(write, limits, protocol, out keys, out hasRange);
+        RegionError? wrong = CheckAnyKinds(write, limits, out keys, out hasRange);
         return hasRange && write.Mutations.Any(static one => one.Kind == MutationKind.CheckRange)
             ? Errors.Invalid("mutations", "only a transaction can check a range: use Transact")
             : wrong;
@@ -27,7 +26,7 @@ internal static class MutationChecks
 
     /// <summary>The same for the mutations of a transaction's step.</summary>
     public static RegionError? CheckAnyKinds(
-        WriteCommand write, Limits limits, ProtocolInForce protocol, out List<byte[]> keys, out bool hasRange)
+        WriteCommand write, Limits limits, out List<byte[]> keys, out bool hasRange)
     {
         keys = [];
         hasRange = false;
@@ -53,7 +52,7 @@ internal static class MutationChecks
         for (int i = 0; i < write.Mutations.Count; i++)
         {
             Mutation mutation = write.Mutations[i];
-            if (Check(mutation, limits, protocol) is { } wrong)
+            if (Check(mutation, limits) is { } wrong)
             {
                 return wrong;
             }
@@ -84,19 +83,11 @@ internal static class MutationChecks
             : null;
     }
 
-    private static RegionError? Check(Mutation mutation, Limits limits, ProtocolInForce protocol)
+    private static RegionError? Check(Mutation mutation, Limits limits)
     {
         if (MutationKinds.Find(mutation.Kind) is not { } row)
         {
             return Errors.Invalid("mutations", $"mutation kind {(int)mutation.Kind} is not known to this store");
-        }
-
-        if (row.Protocol > ProtocolVersion.Oldest && protocol.Current < row.Protocol)
-        {
-            return Errors.Invalid(
-                "mutations",
-                $"a mutation of kind {mutation.Kind} needs protocol {row.Protocol}, and protocol {protocol.Current} is "
-                    + "active: finish the rolling upgrade; 'kvctl upgrade status' lists the stores");
         }
 
         if (row.Takes(MutationFields.TtlMs) && Ttl(mutation) is { } wrongTtl)

@@ -14,22 +14,11 @@ internal static class StepChecks
     /// <summary>A transaction that lets others wait longer than this has been forgotten by its owner.</summary>
     private const uint PatienceMsMax = 60_000;
 
-    public static RegionError? Check(TransactionStep step, Limits limits, ProtocolInForce protocol)
+    public static RegionError? Check(TransactionStep step, Limits limits)
     {
-        if (protocol.Current < ProtocolVersion.Expiry)
-        {
-            return Errors.Invalid(
-                "step",
-                $"transactions over several regions need protocol {ProtocolVersion.Expiry}, and protocol "
-                    + $"{protocol.Current} is active: finish the rolling upgrade; 'kvctl upgrade status' lists the "
-                    + "stores");
-        }
-
         bool writes = step.Kind is StepKind.Hold or StepKind.Decide;
-        bool onlyDecides = step is { Kind: StepKind.Decide, Mutations: [], Key.IsEmpty: false }
-            && protocol.Current >= ProtocolVersion.RangeIntents;
-        bool mayStage = protocol.Current >= ProtocolVersion.ParallelCommits;
-        if (step.Kind < StepKind.Hold || step.Kind > (mayStage ? StepKind.Conclude : StepKind.Forget))
+        bool onlyDecides = step is { Kind: StepKind.Decide, Mutations: [], Key.IsEmpty: false };
+        if (step.Kind is < StepKind.Hold or > StepKind.Conclude)
         {
             return Errors.Invalid("kind", $"a step of kind {(int)step.Kind} is not known to this store");
         }
@@ -61,10 +50,10 @@ internal static class StepChecks
             return Errors.Invalid("spans", "the step's spans of keys are none, or too many");
         }
 
-        if (step.Once is not null && (step.Kind != StepKind.Decide || protocol.Current < ProtocolVersion.CommitOnce
-            || TransactionIdentity.FromMessage(step.Once) is null))
+        if (step.Once is not null
+            && (step.Kind != StepKind.Decide || TransactionIdentity.FromMessage(step.Once) is null))
         {
-            return Errors.Invalid("once", $"it needs a valid id, a DECIDE and protocol {ProtocolVersion.CommitOnce}");
+            return Errors.Invalid("once", "it needs a valid id and a DECIDE");
         }
 
         if (step.Failure is < WriteOutcome.Applied or > WriteOutcome.TransactionAborted
@@ -80,11 +69,11 @@ internal static class StepChecks
                 $"a patience of {step.PatienceMs} ms is too long, {PatienceMsMax} are allowed");
         }
 
-        return Staged(step, limits, mayStage) ?? (step.Mutations.Count > 0 ? Mutations(step, limits, protocol) : null);
+        return Staged(step, limits) ?? (step.Mutations.Count > 0 ? Mutations(step, limits) : null);
     }
 
     /// <summary>Views wait for a staged transaction, so a store must be able to probe all of its holds.</summary>
-    private static RegionError? Staged(TransactionStep step, Limits limits, bool mayStage)
+    private static RegionError? Staged(TransactionStep step, Limits limits)
     {
         bool isStagingStep = step.Staged.Count > 0 || step.Kind is StepKind.Probe or StepKind.Conclude;
         if (isStagingStep && step.Transaction?.Session == IdempotencyKeys.Session)
@@ -97,13 +86,9 @@ internal static class StepChecks
             return null;
         }
 
-        if (!mayStage || step.Kind != StepKind.Hold || step.Key != step.Mutations[0].Key
-            || step.Mutations.Any(RangeCheck.IsRange))
+        if (step.Kind != StepKind.Hold || step.Key != step.Mutations[0].Key || step.Mutations.Any(RangeCheck.IsRange))
         {
-            return Errors.Invalid(
-                "staged",
-                $"it needs protocol {ProtocolVersion.ParallelCommits}, and a HOLD without ranges whose first key is "
-                    + "the primary key");
+            return Errors.Invalid("staged", "it needs a HOLD without ranges whose first key is the primary key");
         }
 
         bool IsValid(StagedHold hold) => hold.Sequence > 0 && IsSpan(StagedHolds.SpanOf(hold), limits)
@@ -122,7 +107,7 @@ internal static class StepChecks
         && span.StartKey.Length <= limits.BoundBytesMax && span.EndKey.Length <= limits.BoundBytesMax
         && span.StartKey.Span.SequenceCompareTo(span.EndKey.Span) < 0;
 
-    private static RegionError? Mutations(TransactionStep step, Limits limits, ProtocolInForce protocol)
+    private static RegionError? Mutations(TransactionStep step, Limits limits)
     {
         int rangeCount = 0;
         foreach (Mutation mutation in step.Mutations)
@@ -146,8 +131,7 @@ internal static class StepChecks
                     + $"{RangeCheckLimits.MutationsMax} mutations with them; other ranges need a HOLD step");
         }
 
-        return MutationChecks.CheckAnyKinds(
-            new WriteCommand { Mutations = { step.Mutations } }, limits, protocol, out _, out _);
+        return MutationChecks.CheckAnyKinds(new WriteCommand { Mutations = { step.Mutations } }, limits, out _, out _);
     }
 
     private static bool MayCheckRanges(IList<Mutation> mutations, int rangeCount) =>

@@ -16,10 +16,6 @@ internal sealed class ViewDoor(
     private const uint ViewAgeSecondsMax = 7 * 24 * 3_600;
     private const uint ViewAgeSeconds = 3_600;
 
-    private bool AcceptsPause => context.Protocol.Current >= ProtocolVersion.ShortPause;
-
-    private bool HasWriteModes => context.Protocol.Current >= ProtocolVersion.WriteModes;
-
     /// <summary>
     /// Raises the region's revision to at least this number: all that is written later is newer than what had it.
     /// </summary>
@@ -27,14 +23,9 @@ internal sealed class ViewDoor(
     {
         RegionHandle? region = table.Find(id);
         RegionError? error = region is null ? Errors.RegionNotFound(id.Value)
-            : WhyNoViews("raising revisions")
-                ?? (revision > RegionOrders.RevisionRaisedMax
-                    ? Errors.Invalid("revision", $"a revision is at most 2^63 here, not {revision}")
-                    : null)
-                ?? Order(region, new Request(), new RegionCommand
-                {
-                    RaiseRevision = new RaiseRevision { Revision = revision },
-                }, sink);
+            : revision > RegionOrders.RevisionRaisedMax
+                ? Errors.Invalid("revision", $"a revision is at most 2^63 here, not {revision}")
+            : Order(region, new Request(), new RegionCommand { RaiseRevision = new() { Revision = revision } }, sink);
         if (error is not null)
         {
             sink.OnResponse(new Response { Error = error });
@@ -53,12 +44,6 @@ internal sealed class ViewDoor(
         if (table.Find(new RegionId(request.RegionId)) is not { Descriptor.IsSystem: false } region)
         {
             return Errors.RegionNotFound(request.RegionId);
-        }
-
-        // A region's mode proves that the protocol is active, which a store that was away may not have heard yet.
-        if (!HasWriteModes && region.WriteMode is null)
-        {
-            return Errors.Invalid("command", $"a write mode needs protocol {ProtocolVersion.WriteModes}");
         }
 
         if (request.Grant is { } grant && !DemotionGrants.Allows(grant, region.WriteMode, asked))
@@ -83,7 +68,7 @@ internal sealed class ViewDoor(
     public RegionError? Step(Request request, IResponseSink sink)
     {
         ViewStep step = request.View;
-        if ((WhyNoViews("views") ?? Check(step)) is { } wrong)
+        if (Check(step) is { } wrong)
         {
             return wrong;
         }
@@ -151,15 +136,8 @@ internal sealed class ViewDoor(
                 .All(static pair => pair.First.Span.SequenceCompareTo(pair.Second.Span) < 0);
     }
 
-    private RegionError? WhyNoViews(string what) => context.Protocol.Current >= ProtocolVersion.Views
-        ? null
-        : Errors.Invalid(
-            "view",
-            $"{what} need protocol {ProtocolVersion.Views}, and protocol {context.Protocol.Current} is active: finish "
-                + "the rolling upgrade; 'kvctl upgrade status' lists the stores");
-
-    private RegionError? Check(ViewStep step) =>
-        step.Kind < ViewStepKind.Prepare || step.Kind > (AcceptsPause ? ViewStepKind.Pause : ViewStepKind.Close)
+    private static RegionError? Check(ViewStep step) =>
+        step.Kind is < ViewStepKind.Prepare or > ViewStepKind.Pause
             ? Errors.Invalid("kind", $"a step of kind {(int)step.Kind} is not known to this store")
             : step.Kind != ViewStepKind.Prepare && step.ViewId == 0
                 ? Errors.Invalid("view_id", "the step does not say which view it is for")
@@ -198,11 +176,7 @@ internal sealed class ViewDoor(
                 return;
             }
 
-            var prepared = new ViewStepResult
-            {
-                Region = region.Descriptor.ToUserMessage(),
-                AcceptsPause = AcceptsPause && !Buggify.At("store.view.noPause"),
-            };
+            var prepared = new ViewStepResult { Region = region.Descriptor.ToUserMessage(), AcceptsPause = true };
             sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, View = prepared });
         };
         return raft.TryPostRead(read) ? null : Errors.Busy("too many requests wait", 50);
@@ -231,7 +205,7 @@ internal sealed class ViewDoor(
                 {
                     ViewId = step.ViewId,
                     AgeSeconds = step.AgeSeconds == 0 ? ViewAgeSeconds : step.AgeSeconds,
-                    Standby = HasWriteModes ? step.Standby : null,
+                    Standby = step.Standby,
                 },
             }, sink);
     }

@@ -31,9 +31,7 @@ internal sealed class WriteDoor(
             return busy;
         }
 
-        if (MutationChecks.Check(
-            write, context.Options.Limits, context.Protocol, out List<byte[]> keys, out bool hasRange)
-            is { } wrong)
+        if (MutationChecks.Check(write, context.Options.Limits, out List<byte[]> keys, out bool hasRange) is { } wrong)
         {
             return wrong;
         }
@@ -78,7 +76,7 @@ internal sealed class WriteDoor(
         OutcomeOptions options = OptionsOf(identity.Session);
         if (write.IsTentative && options == OutcomeOptions.None)
         {
-            return WhyNotTentative(identity);
+            return Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
         }
 
         ArraySegment<byte> command =
@@ -94,7 +92,7 @@ internal sealed class WriteDoor(
     public RegionError? Step(Request request, IResponseSink sink)
     {
         TransactionStep step = request.Step;
-        if ((StepChecks.Check(step, context.Options.Limits, context.Protocol) ?? staging.WhyNot(step)) is { } wrong)
+        if ((StepChecks.Check(step, context.Options.Limits) ?? staging.WhyNot(step)) is { } wrong)
         {
             return wrong;
         }
@@ -219,12 +217,9 @@ internal sealed class WriteDoor(
     public void Sweep(
         RegionHandle region, LeaseStart? since, IReadOnlyList<DueValue> rows, Action<RegionError?> done)
     {
-        RegionError? refused = context.Protocol.Current < ProtocolVersion.Expiry
-            ? Errors.Busy("the store has not learned yet that the active protocol supports TTLs", 50)
-            : proposer.SubmitOwn(
-                region, since?.Version ?? region.Descriptor.Epoch.Version,
-                EntryCodec.EncodeSweep(OwnIdentity(region), rows), new SweepSink(done),
-                since?.Term ?? Term.Zero);
+        RegionError? refused = proposer.SubmitOwn(
+            region, since?.Version ?? region.Descriptor.Epoch.Version,
+            EntryCodec.EncodeSweep(OwnIdentity(region), rows), new SweepSink(done), since?.Term ?? Term.Zero);
         if (refused is not null)
         {
             done(refused);
@@ -257,11 +252,6 @@ internal sealed class WriteDoor(
 
         return ends;
     }
-
-    private static RegionError WhyNotTentative(CommandIdentity identity) =>
-        identity.Session == IdempotencyKeys.SessionId
-            ? Errors.Busy($"protocol {ProtocolVersion.KeyedOutcomes} is not active on this store yet", 50)
-            : Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
 
     private static byte[]? FindOutside(List<byte[]> keys, RegionDescriptor region)
     {
@@ -328,7 +318,7 @@ internal sealed class WriteDoor(
     /// <summary>Apply decides, since a new leader may not have applied the newest write mode yet.</summary>
     private void MarkSites(Request request, Span<byte> command)
     {
-        if (request.FromStandbyService && context.Protocol.Current >= ProtocolVersion.WriteModes)
+        if (request.FromStandbyService)
         {
             EntryCodec.MarkFromStandbyService(command);
         }
@@ -339,19 +329,12 @@ internal sealed class WriteDoor(
         }
     }
 
-    private OutcomeOptions OptionsOf(SessionId? session) =>
-        session == IdempotencyKeys.SessionId && context.Protocol.Current >= ProtocolVersion.KeyedOutcomes
-            ? OutcomeOptions.Stored
-            : OutcomeOptions.None;
+    private static OutcomeOptions OptionsOf(SessionId? session) =>
+        session == IdempotencyKeys.SessionId ? OutcomeOptions.Stored : OutcomeOptions.None;
 
     /// <summary>Large or needless outcomes would push those of other users out of the region (Share law).</summary>
-    private OutcomeOptions ShortenedOutcome(WriteIdentity? given, IReadOnlyList<Mutation> mutations)
+    private static OutcomeOptions ShortenedOutcome(WriteIdentity? given, IReadOnlyList<Mutation> mutations)
     {
-        if (context.Protocol.Current < ProtocolVersion.KeyedOutcomes)
-        {
-            return OutcomeOptions.None;
-        }
-
         if (given is null)
         {
             return OutcomeOptions.Omitted;
@@ -445,8 +428,8 @@ internal sealed class WriteDoor(
     /// <summary>Other rejections here mean "retry", and say nothing about earlier attempts.</summary>
     private static bool IsOutOfSpace(RegionError? rejection) => rejection?.ServerIsBusy?.DiskFull is not null;
 
-    private bool NeedsLookup(WriteIdentity? given, RegionError rejection) => IsOutOfSpace(rejection)
-        && MayHaveOtherAttempts(given) && context.Protocol.Current >= ProtocolVersion.KeyedOutcomes;
+    private static bool NeedsLookup(WriteIdentity? given, RegionError rejection) =>
+        IsOutOfSpace(rejection) && MayHaveOtherAttempts(given);
 
     /// <summary>Responds with the outcome of an earlier attempt, or else with the rejection (Once law).</summary>
     private RegionError? LookUp(Proposal proposal, CommandIdentity identity, List<byte[]> keys)

@@ -27,8 +27,6 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
     /// <summary>Gaps that chunks of an earlier round have met are already being filled.</summary>
     private uint _round = 1;
 
-    private Instant _wentBackAt;
-
     public SnapshotSend Wish { get; } = wish;
 
     /// <summary>Fresh over all lives of this store: names the snapshot on the wire, and its files here.</summary>
@@ -136,18 +134,14 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
         _inFlight.Enqueue((Next, bytes, at));
     }
 
-    public void OnAnswer(SnapshotAnswer answer, Instant at, long silenceMs)
+    public void OnAnswer(SnapshotAnswer answer, Instant at)
     {
         if (answer.Received > (ulong)Content!.Bytes)
         {
             return;
         }
 
-        // Before 0.6.0, a receiver shows a gap only by responding without progress.
         long received = (long)answer.Received;
-        bool hasGap = answer.HasGapRound
-            ? answer.GapRound == _round
-            : received <= Received && received < Next && at.MsSince(Instant.Later(NewsAt, _wentBackAt)) >= silenceMs;
         if (received > Received)
         {
             Advance(received, at);
@@ -157,16 +151,16 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
         {
             NewsAt = at;
         }
-        else if (hasGap)
+        else if (answer.GapRound == _round)
         {
-            GoBack(received, at);
+            GoBack(received);
         }
     }
 
     /// <summary>The receiver has no room now and keeps nothing.</summary>
     public void OnRefused(Instant retryAt)
     {
-        GoBack(0, retryAt);
+        GoBack(0);
         NotBefore = retryAt;
     }
 
@@ -193,11 +187,10 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
         }
     }
 
-    private void GoBack(long offset, Instant at)
+    private void GoBack(long offset)
     {
         ForgetInFlight();
         _round++;
-        _wentBackAt = at;
         Next = offset;
         Received = offset;
     }

@@ -336,7 +336,7 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
                 outgoing.Phase = SendPhase.Making;
                 break;
             case SnapshotOutcome.GoesOn when outgoing.Phase == SendPhase.Sending:
-                outgoing.OnAnswer(answer, turn.Now, turn.Options.SnapshotAnswerMs);
+                outgoing.OnAnswer(answer, turn.Now);
                 break;
             case SnapshotOutcome.GoesOn:
                 break;

@@ -1,14 +1,12 @@
 // Owns when this store accepts parallel commits. No law rests on it: a view checks for staged transactions itself.
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Store.Links;
 
 namespace Kv.Store.Transactions;
 
 /// <summary>Safe from any thread.</summary>
-internal sealed class Staging(
-    TimeProvider clock, ProtocolInForce protocol, ProposalCredits credits, LinkWatch links, long afterViewMs)
+internal sealed class Staging(TimeProvider clock, ProposalCredits credits, LinkWatch links, long afterViewMs)
 {
     /// <summary>A parallel commit saves a round, but has one step more. So a busy store does not offer it.</summary>
     private const int WaitingBytesMax = 8 * 1024;
@@ -19,7 +17,7 @@ internal sealed class Staging(
     private long _resumesAt;
 
     /// <summary>See <see cref="Response.AllowsStaging"/>.</summary>
-    public bool IsOffered => protocol.Current >= ProtocolVersion.ParallelCommits && !IsBusy && !AwaitsView;
+    public bool IsOffered => !IsBusy && !AwaitsView;
 
     private bool IsBusy => credits.Bytes > Math.Max(WaitingBytesMax, WaitingBytesPerRoundTripMs * links.FarthestMs);
 

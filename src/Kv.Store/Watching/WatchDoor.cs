@@ -97,12 +97,7 @@ internal sealed class WatchDoor(
     private RegionError? Check(ChangesRequest asked)
     {
         int boundMax = context.Options.Limits.BoundBytesMax;
-        return context.Protocol.Current < ProtocolVersion.Watch
-                ? Errors.Invalid("command", $"a watch needs protocol {ProtocolVersion.Watch} on every store")
-            : asked.Touches && context.Protocol.Current < ProtocolVersion.Standby
-                ? Errors.Invalid(
-                    "touches", $"a watch of touches needs protocol {ProtocolVersion.Standby} on every store")
-            : asked.Steps.Count > StepsMax || !RevisionMap.AreValid(asked.Steps, asked.EndKey)
+        return asked.Steps.Count > StepsMax || !RevisionMap.AreValid(asked.Steps, asked.EndKey)
                 ? Errors.Invalid("steps", $"a cursor has 1 to {StepsMax} steps in a region, by rising keys")
             : asked.EndKey.Length > boundMax || asked.Steps.Any(step => step.StartKey.Length > boundMax)
                 ? Errors.Invalid("key", $"a bound of the watch is longer than {boundMax} bytes")

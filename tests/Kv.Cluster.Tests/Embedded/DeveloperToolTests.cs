@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using Kv.Embedded;
 
 namespace Kv.Cluster.Tests.Embedded;
@@ -117,11 +116,6 @@ public sealed class DeveloperToolTests(ITestOutputHelper output)
             dotnet publish shop -o out
             for store in "${stores[@]}"; do $store --version; done
             """);
-
-        // Release 0.4.0 copies its store only over an older one.
-        using ZipArchive package =
-            ZipFile.OpenRead(Directory.GetFiles(Workshop.Feed, "KvStore.Embedded.linux*").Single());
-        Assert.InRange(package.Entries.Single(entry => entry.Name == "kvserver").LastWriteTime.Year, 1981, 2025);
     }
 
     private static async Task CreateShopAsync(Workshop workshop)

@@ -5,14 +5,6 @@ namespace Kv.Cluster.Tests.Foreign;
 [Long]
 public sealed class LargeRevisionTests
 {
-    /// <summary>It reads the token as the manual of 0.5.0 does.</summary>
-    private const string ReleasedScript = """
-        token=$(curl -sf -X POST "$KVAPI/locks/old?ttl_ms=600000" | tr -dc 0-9)
-        curl -sf -X PUT "$KVAPI/locks/old?token=$token"
-        curl -sf $KVAPI/transact -d '{"operations": [{"op": "check", "key": "old", "revision": '$token'}]}'
-        curl -sf -X DELETE "$KVAPI/locks/old?token=$token"
-        """;
-
     private const string JavaScript = """
         const { equal, ok } = require('assert/strict');
         const { execFileSync, spawn } = require('child_process');
@@ -61,7 +53,7 @@ public sealed class LargeRevisionTests
         """;
 
     [Fact]
-    public async Task JavaScriptAndReleasedScripts_AfterARestore_KeepExactRevisionsAndTokens()
+    public async Task JavaScriptAndScripts_AfterARestore_KeepExactRevisionsAndTokens()
     {
         Tools.Require("curl", "node");
         using var folder = new TemporaryFolder();
@@ -72,7 +64,7 @@ public sealed class LargeRevisionTests
         (await Kvctl.RunAsync(restored.Seeds, "restore", folder["backup"])).Succeeded();
 
         await Examples.RunAsync("js", $"const kvctl = '{Programs.KvCtl}';\n{JavaScript}", restored.Stores);
-        foreach ((string language, string code) in Examples.Of("docs/clients/http.md").Append(("bash", ReleasedScript)))
+        foreach ((string language, string code) in Examples.Of("docs/clients/http.md"))
         {
             await Examples.CheckAsync(language, code, lost.Stores[0]);
             await Examples.CheckAsync(language, code, restored.Stores[0]);

@@ -29,12 +29,10 @@ public sealed class BlobFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, 0, true)]
-    [InlineData(false, 0, false)]
-    [InlineData(true, 8_000, false)]
-    public void BlobFiles_NeedTheProtocol_AndMostlyLargeValues(bool isAllowed, int smallRows, bool exist)
+    [InlineData(0, true)]
+    [InlineData(8_000, false)]
+    public void BlobFiles_NeedMostlyLargeValues(int smallRows, bool exist)
     {
-        _engine.AllowBlobFiles(() => isAllowed);
         Put("s", smallRows, valueBytes: 1_000);
 
         Fill("a", 20);
@@ -95,7 +93,8 @@ public sealed class BlobFileTests : IDisposable
     [Sweep]
     public void FewDeletes_OfLargeValuesInATable_GiveTheirSpaceBack(bool isIngested)
     {
-        _engine.AllowBlobFiles(() => false);
+        _blobBytesMin = 0;
+        Reopen();
         if (isIngested)
         {
             Ingest("a", 120);
@@ -106,7 +105,6 @@ public sealed class BlobFileTests : IDisposable
         }
 
         Reopen();
-        _engine.AllowBlobFiles(() => false);
         Write(DeleteThreeOfFour);
 
         StepUntil(() => TableBytes < 9 * Mebi);
@@ -203,7 +201,7 @@ public sealed class BlobFileTests : IDisposable
 
     private RocksDbEngine Open()
     {
-        var engine = RocksDbEngine.Open(new RocksDbEngineOptions
+        return RocksDbEngine.Open(new RocksDbEngineOptions
         {
             Folder = _folder,
             CreateIfMissing = true,
@@ -213,8 +211,6 @@ public sealed class BlobFileTests : IDisposable
             TableBytes = 4 * Mebi,
             ReclaimBytesMin = Mebi,
         });
-        engine.AllowBlobFiles(() => true);
-        return engine;
     }
 
     private void Reopen(Action? meanwhile = null)

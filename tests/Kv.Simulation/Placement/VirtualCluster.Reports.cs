@@ -16,7 +16,6 @@ internal sealed partial class VirtualCluster
     private const int RefreshMs = 15_000;
     private const int RegionsPerReportMax = 4_096;
     private const ulong Entries = 1_000_000;
-    private const uint LogMs = 2;
 
     /// <summary>Term of the placement that stores know.</summary>
     public ulong PlacementTerm { get; set; }
@@ -98,11 +97,11 @@ internal sealed partial class VirtualCluster
             Info = store.Info,
             DataBytes = store.Bytes,
             FreeBytes = store.Bytes < DiskBytes ? DiskBytes - store.Bytes : 0,
+            SpareBytes = (long)DiskBytes - (long)store.Bytes,
             PeerCount = (uint)store.Regions.Count,
             LeaderCount = (uint)store.Leaders,
             Sequence = ++store.Sequence,
             PlacementTerm = PlacementTerm,
-            LogMs = LogMs,
         };
         report.Refusals.AddRange(store.Refusals);
         store.Refusals.Clear();

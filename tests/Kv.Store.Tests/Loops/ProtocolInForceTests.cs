@@ -60,7 +60,6 @@ public sealed class ProtocolInForceTests : IDisposable
     [InlineData(15, 15, 15, 16, 0)]
     [InlineData(10, 11, 6, 10, 0)]
     [InlineData(10, 11, 9, 9, 2)]
-    [InlineData(10, 11, 3, 0, 2)]
     public void Store_TalksToThoseThatKnowWhatIsInForce(
         uint current, uint newest, uint otherInForce, uint otherNewest, int tooOld)
     {

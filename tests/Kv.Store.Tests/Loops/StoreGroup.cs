@@ -558,7 +558,7 @@ internal sealed class StoreGroup : IDisposable
             }
 
             _woken = false;
-            _woken |= Pump.RunOnce() && !Pump.Holds;
+            _woken |= Pump.RunOnce();
             return true;
         }
     }

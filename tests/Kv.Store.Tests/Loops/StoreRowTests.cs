@@ -282,6 +282,27 @@ public sealed class StoreRowTests
         Assert.True(largest.Revision > 0);
     }
 
+    /// <summary>A store of 0.7.0 whose upgrade was held sends them so, until it has synced protocol 10.</summary>
+    [Fact]
+    public void AppendsAsSingleMessages_AreReplicated()
+    {
+        using var group = new StoreGroup(3);
+        group.InTransit = static (_, _, envelope) =>
+        {
+            RaftMessage[] messages = [.. envelope.AllMessages()];
+            envelope.Appends.Clear();
+            envelope.Messages.Clear();
+            envelope.Messages.Add(messages);
+        };
+        ulong leader = group.AwaitLeader();
+
+        StoreGroup.Answer put = group.Put(leader, "k", "v");
+        group.Pass(300);
+
+        Assert.NotEqual(0UL, put.Revision);
+        Assert.All([1UL, 2UL, 3UL], store => Assert.Equal(group[leader].Show().LogLast, group[store].Show().LogLast));
+    }
+
     /// <summary>The answers that complete a read's round and the news of a new leader reach the loop in one
     /// turn.</summary>
     [Theory]

@@ -28,9 +28,7 @@ internal sealed class StoreRig : IDisposable
     private readonly SharedLog _log;
     private readonly RigClock _clock = new();
 
-    public StoreRig(
-        Limits? limits = null, int uncachedEvery = 0, uint protocol = ProtocolVersion.Newest,
-        StoreOptions? options = null)
+    public StoreRig(Limits? limits = null, int uncachedEvery = 0, StoreOptions? options = null)
     {
         var disk = new SimEngineDisk(_files) { UncachedEvery = uncachedEvery };
         _engine = MemoryEngine.Open(disk);
@@ -42,8 +40,7 @@ internal sealed class StoreRig : IDisposable
                     Region(1, KeySpace.SystemStart, KeySpace.SystemEnd),
                     Region(Left, KeySpace.UserStart, KeySpace.ToInternal("m"u8)),
                     Region(Right, KeySpace.ToInternal("m"u8), KeySpace.UserEnd),
-                ],
-                protocol);
+                ]);
             _engine.Write(batch, sync: true);
         }
 

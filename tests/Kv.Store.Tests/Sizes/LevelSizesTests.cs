@@ -16,10 +16,11 @@ public sealed class LevelSizesTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-sizes-").FullName;
     private readonly DeterministicRandom _random = new(1);
-    private readonly RocksDbEngine _engine;
+    private RocksDbEngine _engine;
 
-    public LevelSizesTests() => _engine = RocksDbEngine.Open(
-        new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true, TableBytes = 4 << 20 });
+    public LevelSizesTests() => _engine = RocksDbEngine.Open(Options);
+
+    private RocksDbEngineOptions Options => new() { Folder = _folder, CreateIfMissing = true, TableBytes = 4 << 20 };
 
     public void Dispose()
     {
@@ -84,7 +85,12 @@ public sealed class LevelSizesTests : IDisposable
     {
         const int Bytes = 80_000_000;
         string[] keys = [.. Enumerable.Range(0, Bytes / valueBytes).Select(static i => $"logs/{i:D7}")];
-        _engine.AllowBlobFiles(() => usesBlobFiles);
+        if (!usesBlobFiles)
+        {
+            _engine.Dispose();
+            _engine = RocksDbEngine.Open(Options with { BlobBytesMin = 0 });
+        }
+
         foreach (string[] some in keys[unflushed..].Chunk(keys.Length / 8))
         {
             Put(some, valueBytes, randomBytes);

@@ -90,13 +90,6 @@ internal static class KeyRoutes
     /// <summary>Evaluates the conditions here, and writes if the key still has the revision that met them.</summary>
     private static async Task<WriteResult> ReadAndWriteAsync(RoutedCall call, Mutation write, Preconditions conditions)
     {
-        if (call.IdempotencyKey is not null && call.Protocol < ProtocolVersion.KeyedOutcomes)
-        {
-            throw GatewayException.Invalid(
-                $"this condition with an idempotency key needs protocol {ProtocolVersion.KeyedOutcomes}: upgrade every "
-                + "store to 0.4.0 and finalize the upgrade");
-        }
-
         var asText = new Expectation { Value = ByteString.CopyFromUtf8(conditions.ToString()) };
         var attempts = new WriteAttempts(call, write.Key, Guarded(write, asText));
         return await attempts.RunAsync(() => TryUntilDecidedAsync(call, write, conditions, attempts), first => first);
