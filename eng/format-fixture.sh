@@ -6,7 +6,7 @@
 # The archive holds expected.jsonl and pg/, a playground of three stores without their reserve files: regions that were
 # split and merged, tables and write-ahead logs, a sequence, deletes and a label, a value that has ended, a transaction
 # over three regions, the deletes that a watch makes regions remember, a user (policy.json), a reached quota, values in
-# blob files; one store was stopped, two were ended by SIGKILL. backup/ and standby/, a killed store, have the same rows.
+# blob files; one store was stopped, two were ended by SIGKILL. backup/ and standby/, a killed store, have its rows.
 set -euo pipefail
 [[ $# == [12] ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz [VERSION]\n' >&2; exit 2; }
 archive=$(realpath "$1")

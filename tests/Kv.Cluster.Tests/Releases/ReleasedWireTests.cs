@@ -10,6 +10,9 @@ namespace Kv.Cluster.Tests.Releases;
 /// </summary>
 public sealed partial class ReleasedWireTests
 {
+    /// <summary>Its number is reserved. Without it, kvctl compares both sites on the way back, which is safe.</summary>
+    private static readonly string[] Retired = ["Pairing.is_lossless = 8 bool"];
+
     [Long]
     [Theory]
     [InlineData("kv.proto", 70)]
@@ -25,7 +28,7 @@ public sealed partial class ReleasedWireTests
                 AccessReflection.Descriptor]);
 
         Assert.InRange(released.Count, countMin, 10 * countMin);
-        Assert.Equal([], released.Except(current));
+        Assert.Equal([], released.Except(current).Except(Retired));
     }
 
     [Fact]
