@@ -1,3 +1,5 @@
+using Kv.Base;
+
 namespace Kv.Os;
 
 /// <summary>Rules for files that one system needs, and that are the same on all of them.</summary>
@@ -23,6 +25,13 @@ public static class CommonFiles
     {
         using var reader = new StreamReader(OpenRead(path));
         return reader.ReadToEnd();
+    }
+
+    /// <summary>Reads a file that a user has saved, with <see cref="StrictText.Read"/>.</summary>
+    public static string ReadStrictText(string path, int bytesMax)
+    {
+        using FileStream file = OpenRead(path);
+        return StrictText.Read(file, bytesMax);
     }
 
     /// <summary>

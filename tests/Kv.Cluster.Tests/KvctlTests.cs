@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using Kv.Base;
@@ -111,15 +112,15 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
         }
 
         string rows = await WriteAsync("rows.jsonl", lines);
-        (await RunAsync("import", rows)).Succeeded();
+        (await RunAsync("import", rows, "--notation", "kvctl")).Succeeded();
         string first = Path.Combine(_folder, "first.jsonl");
         (await RunAsync("export", first)).Succeeded();
 
         // The export's own forms differ; what it says is the same bytes, in the order of keys, each once.
-        (byte[] Key, byte[] Value)[] exported = File.ReadLines(first).Select(Parse)
+        (byte[] Key, byte[] Value)[] exported = File.ReadLines(first).Select(line => Parse(line, unnamed: "text"))
             .Where(row => row.Key.AsSpan().IndexOf("-exported-"u8) == 1).ToArray();
         Assert.Equal(
-            lines.Select(Parse).OrderBy(row => row.Key, KeyOrder.Instance).Select(row =>
+            lines.Select(line => Parse(line, unnamed: "hex")).OrderBy(row => row.Key, KeyOrder.Instance).Select(row =>
                 (Hex(row.Key), Hex(row.Value))),
             exported.Select(row => (Hex(row.Key), Hex(row.Value))));
         (await RunAsync("export", first)).FailedWith(1, "first.jsonl", "--resume");
@@ -170,6 +171,33 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
             StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(Enumerable.Range(0, Count).Select(i => $"resumed/{i:00000}\t{i}"), keys);
     }
+
+    /// <summary>It takes a runtime switch, which must reach the program.</summary>
+    [Fact]
+    public async Task Import_TruncatedGzip_Fails()
+    {
+        string path = Path.Combine(_folder, "rows.gz");
+        await using (var gzip = new GZipStream(File.Create(path), CompressionMode.Compress))
+        {
+            gzip.Write("key,value\ngzip/a,1\n"u8);
+        }
+
+        (await ProgramAsync("import", path, "--dry-run")).Succeeded();
+        await File.WriteAllBytesAsync(path, (await File.ReadAllBytesAsync(path, Token))[..^8], Token);
+
+        (await ProgramAsync("import", path)).FailedWith(1, "rows.gz is corrupt or truncated");
+    }
+
+    [Fact]
+    [Long]
+    public Task Import_TruncatedGzip_FailsInTheNativeProgram() => Import_TruncatedGzip_Fails();
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(257)]
+    public async Task Quota_WithAnInvalidPrefix_IsAnInvalidRequest(int length) =>
+        (await RunAsync("quota", "set", "text:" + new string('k', length), "1GiB"))
+            .FailedWith(2, $"1 to 256 bytes, not {length}");
 
     [Fact]
     public async Task Import_BadLines_FailTheCommandAtTheEnd()
@@ -248,16 +276,15 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
 
     private static string Hex(byte[] bytes) => Convert.ToHexString(bytes);
 
-    private static (byte[] Key, byte[] Value) Parse(string line)
+    private static (byte[] Key, byte[] Value) Parse(string line, string unnamed)
     {
-        JsonElement row = JsonDocument.Parse(line).RootElement;
-        return (Bytes(row.GetProperty("key").GetString()!), Bytes(row.GetProperty("value").GetString()!));
-    }
+        Dictionary<string, string> row = JsonSerializer.Deserialize<Dictionary<string, string>>(line)!;
+        return (Bytes("key"), Bytes("value"));
 
-    private static byte[] Bytes(string form) =>
-        form.StartsWith("0x", StringComparison.Ordinal) ? Convert.FromHexString(form[2..])
-        : form.StartsWith("text:", StringComparison.Ordinal) ? Encoding.UTF8.GetBytes(form[5..])
-        : Encoding.UTF8.GetBytes(form);
+        byte[] Bytes(string name) => row.GetValueOrDefault($"{name}_encoding", unnamed) == "hex"
+            ? Convert.FromHexString(row[name][2..])
+            : Encoding.UTF8.GetBytes(row[name]);
+    }
 
     private async Task<string> WriteAsync(string name, IEnumerable<string> lines)
     {

@@ -46,7 +46,7 @@ public sealed class ParserFuzzTests : IDisposable
                 "[\n{\"key\":\"a\",\"flags\":0,\"value\":\"YQ==\"},\n{\"key\":\"b\",\"value\":\"\"}]"u8.ToArray(),
                 "key, value\na, \"1,\n2\"\nb, 2\n"u8.ToArray(),
             ],
-            input => RunAsync(input, "import", "-", "--concurrency", "1"));
+            input => RunAsync(input, "import", "-", "--concurrency", "1", "--notation", "kvctl"));
     }
 
     [Fact]

@@ -18,6 +18,6 @@ public sealed class PolicyEncodingTests : IDisposable
 
         CtlException error = Assert.Throws<CtlException>(() => PolicyFile.Read(_path));
 
-        Assert.Contains("is not in UTF-8 or UTF-16 (line 2)", error.Message);
+        Assert.Contains($"{_path} {Kv.Base.StrictText.Invalid} (line 2)", error.Message);
     }
 }

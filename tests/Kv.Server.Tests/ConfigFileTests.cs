@@ -25,23 +25,12 @@ public sealed class ConfigFileTests : IDisposable
     }
 
     [Fact]
-    public void Read_SavedAsLatin1_NamesTheEncoding_UnlessOnlyACommentDiffers()
+    public void Read_SavedAsLatin1_NamesTheFileAndTheLine()
     {
-        File.WriteAllText(_path, "{ // Zürich\n\"data\": \"d\" }", Encoding.Latin1);
-        Assert.Single(ConfigFile.Read(_path));
-
         File.WriteAllText(_path, "{\n\"data\": \"Zürich\" }", Encoding.Latin1);
-        Assert.Contains(
-            "not in UTF-8 or UTF-16 (line 2)", Assert.Throws<StartException>(() => ConfigFile.Read(_path)).Message);
-    }
 
-    [Fact]
-    public void Read_WhatIsNoText_IsRefusedByName()
-    {
-        File.WriteAllBytes(_path, [0x50, 0x4b, 3, 4, 0, 0]);
-
-        string message = Assert.Throws<StartException>(() => ConfigFile.Read(_path)).Message;
-        Assert.Contains(_path, message, StringComparison.Ordinal);
-        Assert.Contains("ZIP archive", message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"{_path} {Kv.Base.StrictText.Invalid} (line 2)",
+            Assert.Throws<StartException>(() => ConfigFile.Read(_path)).Message);
     }
 }

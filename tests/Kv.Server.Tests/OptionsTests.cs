@@ -98,6 +98,18 @@ public class OptionsTests
         Assert.Equal((200, 5), (options.Store.TickMs, options.Store.ReadLoops));
     }
 
+    [Theory]
+    [InlineData("7200000", "2147483648")]
+    [InlineData("120min", "2GiB")]
+    [InlineData("120m", "2048 mib")]
+    [InlineData("2h", "2.147483648GB")]
+    public void TimesAndSizes_TakeTheUnitsOfKvctl(string time, string size)
+    {
+        ServerOptions options = Read([], "--set", $"watch.keepMs={time}", "--set", $"log.bytesMax={size}");
+
+        Assert.Equal((7_200_000, 2L << 30), (options.Store.WatchKeepMs, options.Store.LogBytesMax));
+    }
+
     [Fact]
     public void SplitKeys_ComeAsAListOrFromAFile_InEveryKeyForm()
     {
@@ -129,12 +141,12 @@ public class OptionsTests
     [InlineData("--listen-client 127.0.0.1:7401", "listen.client and listen.peer are both 127.0.0.1:7401")]
     [InlineData("--set log.bytesMax=-1",
         "--set log.bytesMax cannot be -1: allowed is bytes, or with KiB, MiB, GiB, from")]
-    [InlineData("--set log.bytesMax=5Mb", "--set log.bytesMax cannot be 5Mb")]
+    [InlineData("--set log.bytesMax=5G", "--set log.bytesMax cannot be 5G")]
     [InlineData("--set log.bytesMax=99999999999999999999", "--set log.bytesMax cannot be")]
     [InlineData("--set limits.keyBytesMax=9KiB", "from 1 to 8192")]
     [InlineData("--set limits.valueBytesMax=9MiB", "from 1 to 8388608")]
     [InlineData("--set raft.tickMs=5", "from 10 to 10000")]
-    [InlineData("--set raft.tickMs=5h", "milliseconds, or with ms, s, min")]
+    [InlineData("--set raft.tickMs=5w", "milliseconds, or with ms, s, min, h, d")]
     [InlineData("--set raft.electionTicks=ten", "a whole number, from 3 to 1000")]
     [InlineData("--engine sqlite", "--engine cannot be sqlite: allowed is rocksdb or memory")]
     [InlineData("--log-level loud", "allowed is trace or debug or info or warn or error")]
@@ -220,7 +232,14 @@ public class OptionsTests
     public void ShippedConfigurations_AreRead_AndThreeStoresDoNotCollide()
     {
         string config = FindConfigFolder();
-        Assert.Equal("./data", Read([], "--config", Path.Combine(config, "single.json")).Data);
+        ServerOptions single = Read([], "--config", Path.Combine(config, "single.json"));
+        ServerOptions bare = Read();
+        Assert.Equal(
+            (bare.Data, bare.ClientAddress, bare.RocksDbCacheBytes, bare.Store.Limits),
+            (single.Data, single.ClientAddress, single.RocksDbCacheBytes, single.Store.Limits));
+
+        // A size that is given does not follow the volume.
+        Assert.DoesNotContain(single.Given.Keys, static key => key.StartsWith("log.", StringComparison.Ordinal));
         ServerOptions[] three =
         [
             .. Enumerable.Range(1, 3).Select(i => Read(

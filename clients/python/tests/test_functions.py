@@ -224,9 +224,9 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([["1"]] * 5, [call.result() for call in calls])
         self.assertEqual(7, self.written())
 
-    def test_a_token_in_another_encoding_is_named(self):
+    def test_a_token_in_another_encoding_is_rejected(self):
         for encoding in ("utf-16", "utf-16-be", "utf-32"):
-            with self.subTest(encoding), self.assertRaisesRegex(kvstore.InvalidRequestError, "UTF-16 or UTF-32"):
+            with self.subTest(encoding), self.assertRaisesRegex(kvstore.InvalidRequestError, "UTF-8"):
                 kvstore.Client(SEEDS, token="secret".encode(encoding).decode).get("key")
 
     def test_work_that_was_waited_for_commits(self):

@@ -1,4 +1,3 @@
-using Kv.Base;
 using Kv.Os;
 
 namespace Kv.Client.Hosting;
@@ -28,8 +27,7 @@ internal sealed class ClientToken(string path, TimeProvider clock)
     {
         try
         {
-            using FileStream file = CommonFiles.OpenRead(path);
-            return Check(string.Join('\n', TextInput.ReadLines(file, 16 * CharsMax)), $"the token file {path}");
+            return Check(CommonFiles.ReadStrictText(path, 16 * CharsMax), $"the token file {path}");
         }
         catch (Exception e) when (
             e is IOException or UnauthorizedAccessException or InvalidDataException or ArgumentException)

@@ -1,6 +1,7 @@
+using System.Text;
 using System.Text.Json;
-using Kv.Base;
 using Kv.Ctl.Text;
+using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Recovery.Access;
@@ -25,12 +26,9 @@ internal static class PolicyFile
     public static AccessPolicy Read(string path, Action<string>? warn = null)
     {
         bool isManifest = false;
-        byte[] text = [];
-        string[] place = [];
-        string Line() => isManifest || place.Length == 0 ? "" : $"line {JsonPlace.LineOf(text, place)}: ";
         try
         {
-            text = TextFile.ReadAll(path, BytesMax);
+            byte[] text = Encoding.UTF8.GetBytes(CommonFiles.ReadStrictText(path, BytesMax));
             var root = JsonElement.Parse(text, Lenient);
             isManifest = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("kvstore_backup", out _);
             if (isManifest)
@@ -45,28 +43,24 @@ internal static class PolicyFile
             }
 
             // Only the text itself has the lines that an editor shows.
-            Content content = Given(isManifest
+            Content content = Given("$", isManifest
                 ? root.Deserialize(Json.Default.Content)
                 : JsonSerializer.Deserialize(text, Json.Default.Content));
-            AccessPolicy policy = Of(content, warn, at => place = at);
-            return WhyInvalid(policy, at => place = at) is { } why
-                ? throw CtlException.Failure($"{path}: {Line()}{why}")
-                : policy;
+            AccessPolicy policy = Of(content, warn);
+            return WhyInvalid(policy) is { } why ? throw CtlException.Failure($"{path}: {why}") : policy;
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException
-            && TextInput.WhyNotUtf8(text) is { } why)
+        catch (InvalidDataException e)
         {
-            throw CtlException.Usage($"{path} {why}; save it as UTF-8");
+            throw CtlException.Usage($"{path} {e.Message}");
         }
         catch (JsonException e)
         {
             string line = isManifest || e.LineNumber is null ? "" : $"line {e.LineNumber + 1}: ";
             throw CtlException.Usage($"{path} is no policy file: {line}{CauseOf(e)}");
         }
-        catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException
-            or NotSupportedException)
+        catch (Exception e) when (e is FormatException or InvalidOperationException or NotSupportedException)
         {
-            throw CtlException.Usage($"{path} is no policy file: {Line()}{e.Message}");
+            throw CtlException.Usage($"{path} is no policy file: {e.Message}");
         }
     }
 
@@ -105,68 +99,40 @@ internal static class PolicyFile
         return $"{error.Path} needs {needed}";
     }
 
-    private static T Given<T>(T? value) => value ?? throw new FormatException("null stands where a value is needed");
+    private static T Given<T>(string place, T? value) => value ?? throw new FormatException($"{place} is null");
 
-    private static AccessPolicy Of(Content content, Action<string>? warn, Action<string[]> reached)
+    private static AccessPolicy Of(Content content, Action<string>? warn) => new()
     {
-        var policy = new AccessPolicy();
-        foreach ((string name, Role? role) in content.Roles)
-        {
-            reached(["roles", name]);
-            policy.Roles.Add(Of(name, Given(role), warn, reached));
-        }
+        Roles = { content.Roles.Select(role => Of(role.Key, Given($"$.roles.{role.Key}", role.Value), warn)) },
+        Users = { content.Users.Select(static user => Of(user.Key, Given($"$.users.{user.Key}", user.Value))) },
+    };
 
-        foreach ((string name, User? user) in content.Users)
-        {
-            reached(["users", name]);
-            policy.Users.Add(Of(name, Given(user)));
-        }
-
-        return policy;
+    /// <summary>The store checks the same, but cannot name the file.</summary>
+    private static string? WhyInvalid(AccessPolicy policy)
+    {
+        string[] roles = [.. Policy.BuiltInRoles.Concat(policy.Roles).Select(static role => role.Name)];
+        HashSet<string> known = [.. roles];
+        return PolicyChecks.WhyNotNames("role", roles)
+            ?? PolicyChecks.WhyNotNames("user", [.. policy.Users.Select(static user => user.Name)])
+            ?? policy.Roles.Select(PolicyChecks.WhyInvalid)
+                .Concat(policy.Users.Select(user => PolicyChecks.WhyInvalid(user, known)))
+                .FirstOrDefault(static why => why is not null);
     }
 
-    /// <summary>The store checks the same, but cannot name the line.</summary>
-    private static string? WhyInvalid(AccessPolicy policy, Action<string[]> reached)
-    {
-        string[] builtIn = [.. Policy.BuiltInRoles.Select(static role => role.Name)];
-        foreach (AccessRole role in policy.Roles)
-        {
-            reached(["roles", role.Name]);
-            if ((PolicyChecks.WhyNotNames("role", [.. builtIn, role.Name]) ?? PolicyChecks.WhyInvalid(role)) is { } why)
-            {
-                return why;
-            }
-        }
-
-        HashSet<string> roles = [.. builtIn, .. policy.Roles.Select(static role => role.Name)];
-        foreach (AccessUser user in policy.Users)
-        {
-            int unknown = user.Roles.ToList().FindIndex(role => !roles.Contains(role));
-            reached(unknown < 0 ? ["users", user.Name] : ["users", user.Name, "roles", $"{unknown}"]);
-            if ((PolicyChecks.WhyNotNames("user", [user.Name]) ?? PolicyChecks.WhyInvalid(user, roles)) is { } why)
-            {
-                return why;
-            }
-        }
-
-        return null;
-    }
-
-    private static AccessRole Of(string name, Role role, Action<string>? warn, Action<string[]> reached)
+    private static AccessRole Of(string name, Role role, Action<string>? warn)
     {
         var result = new AccessRole { Name = name, Audit = role.Audit };
         foreach (Grant? grant in role.Grants)
         {
-            reached(["roles", name, "grants", $"{result.Grants.Count}"]);
+            string place = $"$.roles.{name}.grants[{result.Grants.Count}]";
+            Grant given = Given(place, grant);
             try
             {
-                result.Grants.Add(Of(Given(grant)));
+                result.Grants.Add(Of(given));
             }
             catch (FormatException e)
             {
-                string wrong = grant is not null && RoleCommands.Rights.ContainsKey(grant.Right) ? "prefix" : "right";
-                reached(["roles", name, "grants", $"{result.Grants.Count}", wrong]);
-                throw new FormatException($"grant {result.Grants.Count + 1} of role {name}: {e.Message}", e);
+                throw new FormatException($"{place}: {e.Message}", e);
             }
 
             if (grant is { Start: null, End: not null } or { Start: not null, End: null })
@@ -182,8 +148,8 @@ internal static class PolicyFile
     private static AccessUser Of(string name, User user) => new()
     {
         Name = name,
-        Roles = { user.Roles?.Select(Given) ?? [] },
-        Certificates = { user.Certificates?.Select(Given) ?? [] },
+        Roles = { user.Roles?.Select(role => Given($"a role of $.users.{name}", role)) ?? [] },
+        Certificates = { user.Certificates?.Select(one => Given($"a certificate of $.users.{name}", one)) ?? [] },
         RequestsPerSecond = user.RequestsPerSecond,
         BytesPerSecond = user.BytesPerSecond,
         Watches = user.Watches,

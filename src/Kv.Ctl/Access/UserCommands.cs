@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kv.Base;
 using Kv.Ctl.Commands;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
@@ -36,10 +37,9 @@ internal sealed class UserCommands
         Description = what + "; 0 = no limit.",
         HelpName = "n",
         CustomParser = static result => CommandArguments.Parse(result, static text =>
-            text is [.. var digits, ('K' or 'M' or 'G') and var unit, 'i', 'B']
-                ? CommandArguments.Number(digits, 0L, int.MaxValue) << (10 * " KMG".IndexOf(unit))
-                : text.Any(char.IsLetter) ? SizeText.Parse(text)
-                : CommandArguments.Number(text, 0L, int.MaxValue)),
+            !text.Any(char.IsLetter) ? CommandArguments.Number(text, 0L, int.MaxValue)
+                : UnitText.Bytes(text) == 0 ? 0
+                : SizeText.Parse(text)),
     };
 
     private static void List(CommandContext context, GetPolicyResponse response)

@@ -1,10 +1,12 @@
 using System.CommandLine;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
+using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Recovery.Backup;
@@ -166,7 +168,7 @@ internal static class ClusterCommands
         IReadOnlyList<string> lines;
         try
         {
-            lines = TextFile.ReadLines(path, KeysFileBytesMax);
+            lines = StrictText.Lines(CommonFiles.ReadStrictText(path, KeysFileBytesMax));
         }
         catch (InvalidDataException cause)
         {

@@ -112,7 +112,7 @@ internal static class GetCommand
         else if (context.Format == OutputFormat.Json)
         {
             var line = new ArrayBufferWriter<byte>();
-            RowJson.WriteItself(line, key, value.Span);
+            RowJson.Write(line, new KeyValueRow(key, value));
             await output.WriteAsync(Encoding.UTF8.GetString(line.WrittenSpan));
         }
         else

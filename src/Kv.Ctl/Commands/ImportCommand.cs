@@ -26,9 +26,14 @@ internal static class ImportCommand
         var notation = new Option<Notation>("--notation")
         {
             Description = "How to read strings that begin with 0x, b64: or text:. text: literally; kvctl: as on the "
-                + "command line (default: detected; kvctl, with a warning, if the rows fit both).",
+                + "command line (default: stop at such a string in a JSON row that names no encoding).",
             HelpName = "text|kvctl",
-            CustomParser = result => CommandArguments.Parse(result, text => NotationText.Parse(Choices.Plain(text))),
+            CustomParser = result => CommandArguments.Parse(result, static text => Choices.Plain(text) switch
+            {
+                "text" => Notation.Text,
+                "kvctl" => Notation.Kvctl,
+                _ => throw new FormatException($"'{text}' is not a notation: use text or kvctl"),
+            }),
         };
         Option<string?> keyField = Field("key");
         Option<string?> valueField = Field("value");

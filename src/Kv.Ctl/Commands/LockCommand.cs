@@ -34,7 +34,7 @@ internal static class LockCommand
         Option<TimeSpan?> wait = Time(
             "--wait",
             "How long to wait for the holder, then exit with code 5; 0 tries once (default: no limit).",
-            static text => text is "0" or "0s" or "0ms" ? TimeSpan.Zero : DurationText.Parse(text));
+            static text => DurationText.IsZero(text) ? TimeSpan.Zero : DurationText.Parse(text));
         var command = new Command(
             Name, "Runs a command under a lock, and exits with its exit code. A lost lock ends the command.")
         {

@@ -96,7 +96,7 @@ internal static class ScanCommand
             if (context.Format == OutputFormat.Json)
             {
                 line.ResetWrittenCount();
-                RowJson.WriteItself(line, row.Key.Span, row.Value.Span, range.KeysOnly);
+                RowJson.Write(line, new KeyValueRow(row.Key, row.Value) { IsAbsent = range.KeysOnly });
                 await context.Environment.Output.WriteAsync(Encoding.UTF8.GetString(line.WrittenSpan));
             }
             else

@@ -4,6 +4,7 @@ using Kv.Client;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Os;
 using Kv.Recovery.Data;
 using Kv.Recovery.Text;
 
@@ -74,10 +75,10 @@ internal static class TxnCommand
         int number = 0;
         try
         {
-            IReadOnlyList<string> all = path == "-"
-                ? TextInput.ReadLines(context.Environment.Input, FileBytesMax)
-                : TextFile.ReadLines(path, FileBytesMax);
-            foreach (string text in all)
+            string all = path == "-"
+                ? StrictText.Read(context.Environment.Input, FileBytesMax)
+                : CommonFiles.ReadStrictText(path, FileBytesMax);
+            foreach (string text in StrictText.Lines(all))
             {
                 number++;
                 if (TransactionLine.Parse(text) is { } line)

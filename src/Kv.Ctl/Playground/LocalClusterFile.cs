@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using Kv.Base;
 using Kv.Os;
 
 namespace Kv.Ctl.Playground;
@@ -22,8 +21,7 @@ internal static class LocalClusterFile
 
         try
         {
-            using FileStream file = File.OpenRead(path);
-            using JsonDocument document = JsonDocument.Parse(TextInput.ReadAll(file, FileBytesMax));
+            using JsonDocument document = JsonDocument.Parse(CommonFiles.ReadStrictText(path, FileBytesMax));
             JsonElement root = document.RootElement;
             int version = root.GetProperty("localCluster").GetInt32();
             if (version != FormatVersion)

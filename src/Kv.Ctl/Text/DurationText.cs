@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Base;
 
 namespace Kv.Ctl.Text;
 
@@ -18,33 +19,23 @@ internal static class DurationText
         TryParse(text, Max) ?? throw new FormatException(
             $"'{text}' is not a duration between 1ms and 24h, such as 250ms, 10s or 2m");
 
-    /// <summary>The same for a value's time to live, which may also be given in days.</summary>
+    /// <summary>The same for a value's time to live.</summary>
     public static TimeSpan ParseTimeToLive(string text) =>
         TryParse(text, MaxToLive) ?? throw new FormatException(
             $"'{text}' is not a time to live between 1ms and 36500d, such as 30s, 5m or 7d");
 
     /// <summary>A standby's delay needs its unit: 6 seconds in place of 6 hours cannot be undone.</summary>
-    public static TimeSpan ParseDelay(string text) => text is "0" or "0s"
+    public static TimeSpan ParseDelay(string text) => IsZero(text)
         ? TimeSpan.Zero
-        : (text is [.., >= 'a' and <= 'z'] ? TryParse(text, MaxToLive) : null)
+        : TryParse(text, MaxToLive, bareUnit: "")
             ?? throw new FormatException($"'{text}' is not 0 or a delay with its unit, such as 30m, 6h or 2d");
 
-    private static TimeSpan? TryParse(string text, TimeSpan max)
-    {
-        (string number, double unitSeconds) = text switch
-        {
-            _ when text.EndsWith("ms", StringComparison.Ordinal) => (text[..^2], 0.001),
-            _ when text.EndsWith('s') => (text[..^1], 1),
-            _ when text.EndsWith('m') => (text[..^1], 60),
-            _ when text.EndsWith('h') => (text[..^1], 3600),
-            _ when text.EndsWith('d') && max > Max => (text[..^1], 86_400),
-            _ => (text, 1d),
-        };
-        return double.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value)
-            && value * unitSeconds >= 0.001 && value * unitSeconds <= max.TotalSeconds
-            ? TimeSpan.FromSeconds(value * unitSeconds)
+    public static bool IsZero(string text) => UnitText.Milliseconds(text, bareUnit: "s") == 0;
+
+    private static TimeSpan? TryParse(string text, TimeSpan max, string bareUnit = "s") =>
+        UnitText.Milliseconds(text, bareUnit) is > 0 and long ms && ms <= max.TotalMilliseconds
+            ? TimeSpan.FromMilliseconds(ms)
             : null;
-    }
 
     public static string Format(TimeSpan time) => time switch
     {

@@ -42,8 +42,6 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false) : IRecord
 
     public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> record) => record.TrimEnd("\r\n"u8);
 
-    public IRecordCutter Another() => new CsvCutter(delimiter, isPadded);
-
     /// <summary>The fields of one row. Throws <see cref="FormatException"/> when they are not UTF-8.</summary>
     public static List<string> Split(ReadOnlySpan<byte> row, byte delimiter, bool isPadded = false)
     {

@@ -19,7 +19,7 @@ internal sealed class CursorFile(string path)
         try
         {
             using FileStream file = File.OpenRead(path);
-            string text = string.Concat(TextInput.ReadLines(file, 2 * KvCursor.CharsMax)).Trim();
+            string text = string.Concat(StrictText.Lines(StrictText.Read(file, 4 * KvCursor.CharsMax))).Trim();
             return !file.CanSeek || Path.GetFullPath(path).StartsWith("/dev/", StringComparison.Ordinal)
                 ? throw new FormatException("it is no regular file")
                 : text.Length == 0 ? null : KvCursor.Parse(text);

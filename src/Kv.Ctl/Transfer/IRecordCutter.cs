@@ -20,9 +20,6 @@ internal interface IRecordCutter
     /// <summary>The record without what parts it from others.</summary>
     ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> record);
 
-    /// <summary>Another one of the same kind, to look ahead with.</summary>
-    IRecordCutter Another();
-
     /// <summary>At the end of the text: why it cannot be all of it; null = it can.</summary>
     string? MissingAtEnd { get; }
 }
@@ -44,8 +41,6 @@ internal sealed class LineCutter : IRecordCutter
     }
 
     public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> record) => record.TrimEnd("\r\n"u8);
-
-    public IRecordCutter Another() => this;
 
     /// <summary>Where the line end at <paramref name="at"/> ends; -1 = only the next byte tells.</summary>
     public static int EndBehind(ReadOnlySpan<byte> bytes, int at, bool isAtEnd) => bytes[at..] switch
@@ -118,8 +113,6 @@ internal sealed class JsonCutter : IRecordCutter
         int start = record.Span.IndexOfAnyExcept(BetweenValues);
         return start < 0 ? default : record[start..];
     }
-
-    public IRecordCutter Another() => new JsonCutter();
 
     // How many of one byte belong to the value that ends with it; -1 = none ends.
     private int TakeOutside(byte next)

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using Kv.Ctl.Text;
 using Kv.Os;
 
 namespace Kv.Ctl.Transfer;
@@ -17,9 +16,6 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
 
     private const int FileBytesMax = 64 * 1024;
 
-    /// <summary>What was found out about the strings so far; earlier versions do not say.</summary>
-    public Notation Notation { get; init; }
-
     /// <summary>Reads a checkpoint; null when there is no such file.</summary>
     public static ImportCheckpoint? Load(string path)
     {
@@ -30,7 +26,7 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
 
         try
         {
-            using JsonDocument document = JsonDocument.Parse(TextFile.ReadAll(path, FileBytesMax));
+            using JsonDocument document = JsonDocument.Parse(CommonFiles.ReadStrictText(path, FileBytesMax));
             JsonElement root = document.RootElement;
             int version = root.GetProperty("kvctlImport").GetInt32();
             if (version != FormatVersion)
@@ -43,12 +39,7 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
                 root.GetProperty("offset").GetInt64(),
                 root.GetProperty("sha256").GetString() ?? "",
                 root.GetProperty("imported").GetInt64(),
-                root.GetProperty("bad").GetInt64())
-            {
-                Notation = root.TryGetProperty("notation", out JsonElement notation)
-                    ? NotationText.Parse(notation.GetString() ?? "")
-                    : Notation.Unknown,
-            };
+                root.GetProperty("bad").GetInt64());
             if (checkpoint.Line < 0 || checkpoint.Offset < checkpoint.Line || checkpoint.Sha256.Length != 64)
             {
                 throw new FormatException("its numbers are invalid");
@@ -80,11 +71,6 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
             json.WriteString("sha256", Sha256);
             json.WriteNumber("imported", ImportedCount);
             json.WriteNumber("bad", BadCount);
-            if (Notation != Notation.Unknown)
-            {
-                json.WriteString("notation", NotationText.Format(Notation));
-            }
-
             json.WriteEndObject();
         }
 

@@ -11,7 +11,7 @@ internal sealed record ImportOptions
     /// <summary>Where to keep how far the import came, and to go on from; null = nowhere.</summary>
     public string? CheckpointPath { get; init; }
 
-    /// <summary>What strings mean that could mean two things; unknown = it is found out.</summary>
+    /// <summary>What strings mean that could mean two things.</summary>
     public Notation Notation { get; init; }
 
     /// <summary>The columns or properties that the user has named; null = key and value, and no unknown one.</summary>

@@ -286,10 +286,7 @@ internal sealed class ImportRunner : IDisposable
         }
 
         (long number, long offset, string sha256) = reader.Position;
-        return new ImportCheckpoint(number, offset, sha256, _importedBefore, _unreadableCount)
-        {
-            Notation = reader.Notation,
-        };
+        return new ImportCheckpoint(number, offset, sha256, _importedBefore, _unreadableCount);
     }
 
     private void SaveCheckpointIfDue()

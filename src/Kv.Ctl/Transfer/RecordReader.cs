@@ -50,6 +50,9 @@ internal sealed class RecordReader : IDisposable
     /// <summary>SHA-256 of the bytes before the watched offset, once they were read.</summary>
     public string? WatchedHash { get; private set; }
 
+    /// <summary>The line in which the bytes end that the input has given so far.</summary>
+    public long LastLine => _lineEnds + _buffer.AsSpan(_start, _end - _start).Count((byte)'\n') + 1;
+
     /// <summary>
     /// The end of the last record that has come to its end. One that the text ends in may go on when the file has
     /// grown.

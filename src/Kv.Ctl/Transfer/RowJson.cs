@@ -1,10 +1,8 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using Kv.Base;
 using Kv.Protocol;
@@ -14,11 +12,10 @@ using Kv.Recovery.Text;
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
-/// One key and value as one line of JSON, <c>{"key":"…","value":"…"}</c>. An export has the text forms of
-/// <see cref="ByteText"/>, as it always had. For programs, text is itself, and where a string could be taken for
-/// something else, <c>key_encoding</c> or <c>value_encoding</c> says how it is meant. Import reads both.
+/// One key and value as one line of JSON, <c>{"key":"…","value":"…"}</c>. Text is itself, and where a string could be
+/// taken for something else, <c>key_encoding</c> or <c>value_encoding</c> says how it is meant.
 /// </summary>
-internal static partial class RowJson
+internal static class RowJson
 {
     /// <summary>
     /// Longest row: the longest key and value with each byte escaped in JSON (six characters), and some room.
@@ -29,9 +26,7 @@ internal static partial class RowJson
     public const string EncodingSuffix = "_encoding";
 
     /// <summary>Why a row in another code page is bad.</summary>
-    public const string NotUtf8 = "it is not in UTF-8 or UTF-16: save the file in one of them";
-
-    private const int TimeCharsMax = 100;
+    public const string NotUtf8 = $"it {StrictText.Invalid}";
 
     /// <summary>The next number of the key's sequence.</summary>
     private const string SequenceName = "sequence";
@@ -50,10 +45,10 @@ internal static partial class RowJson
         using (var json = new Utf8JsonWriter(output, WriterOptions))
         {
             json.WriteStartObject();
-            json.WriteString("key"u8, ByteText.Format(row.Key.Span, TextCarrier.Json));
+            WriteItself(json, "key", row.Key.Span);
             if (!row.IsAbsent)
             {
-                json.WriteString("value"u8, ByteText.Format(row.Value.Span, TextCarrier.Json));
+                WriteItself(json, "value", row.Value.Span);
             }
 
             if (row.Expires is { } end)
@@ -74,27 +69,6 @@ internal static partial class RowJson
             if (row.Condition is { } condition)
             {
                 ConditionJson.Write(json, condition);
-            }
-
-            json.WriteEndObject();
-        }
-
-        output.Write("\n"u8);
-    }
-
-    /// <summary>
-    /// Writes the row for programs, and a line end. Without a value the object has only the key.
-    /// </summary>
-    public static void WriteItself(
-        IBufferWriter<byte> output, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool keysOnly = false)
-    {
-        using (var json = new Utf8JsonWriter(output, WriterOptions))
-        {
-            json.WriteStartObject();
-            WriteItself(json, "key", key);
-            if (!keysOnly)
-            {
-                WriteItself(json, "value", value);
             }
 
             json.WriteEndObject();
@@ -261,22 +235,18 @@ internal static partial class RowJson
 
     private static string? ReadExpiry(string text, ref RowText row)
     {
-        if (text.Length > TimeCharsMax || !PlainDate().IsMatch(text) || !DateTimeOffset.TryParse(
-            text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset end))
+        if (TimeText.TryParse(text) is not { } end)
         {
             return $"\"expires\" is '{text}', which is not a time such as 2027-01-31T12:00:00Z";
         }
 
-        bool hasZone =
-            DateTime.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out DateTime time)
-            && time.Kind == DateTimeKind.Utc;
-        row = row with { Expires = end, Warning = hasZone ? null : "\"expires\" has no time zone, and is read as UTC" };
+        row = row with
+        {
+            Expires = new DateTimeOffset(end, TimeSpan.Zero),
+            Warning = end.Kind == DateTimeKind.Utc ? null : "\"expires\" has no time zone, and is read as UTC",
+        };
         return null;
     }
-
-    /// <summary>The year comes first or the month has a name: 01/02/2027 is two different days.</summary>
-    [GeneratedRegex(@"^\s*\d{4}\D|[A-Za-z]{3}[^:]*\d{4}")]
-    private static partial Regex PlainDate();
 
     private static string? Take(ref Utf8JsonReader reader, string name, ref string? text)
     {

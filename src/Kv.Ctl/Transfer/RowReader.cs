@@ -16,22 +16,20 @@ internal sealed class RowReader : IDisposable
     /// <summary>How far the first lines are looked at to recognise the form.</summary>
     private const int HeadBytesMax = 64 * 1024;
 
-    /// <summary>How far rows are looked at to find out what their strings mean.</summary>
-    private const int AheadBytes = 256 * 1024;
-
     /// <summary>So many lines may stand above the header of a CSV file.</summary>
     private const int TitleLinesMax = 20;
 
     private readonly RecordReader _records;
     private readonly RowFields? _fields;
     private readonly Stream _input;
-    private readonly Stream _text;
+    private readonly ImportText _text;
     private readonly string _name;
     private readonly HashSet<string> _warned = [];
     private CsvColumns? _columns;
     private InputRecord? _again;
+    private Notation _notation;
 
-    private RowReader(Stream input, Stream text, ImportOptions options)
+    private RowReader(Stream input, ImportText text, ImportOptions options)
     {
         _input = input;
         _text = text;
@@ -40,11 +38,8 @@ internal sealed class RowReader : IDisposable
         _records = new RecordReader(text, RowJson.RowBytesMax) { KeepsHash = options.CheckpointPath is not null };
 
         // kvctl writes no other names, so such strings are themselves.
-        Notation = options is { Notation: Notation.Unknown, Fields: not null } ? Notation.Text : options.Notation;
+        _notation = options is { Notation: Notation.Unknown, Fields: not null } ? Notation.Text : options.Notation;
     }
-
-    /// <summary>What strings mean that do not say so themselves; may be unknown until it matters.</summary>
-    public Notation Notation { get; private set; }
 
     /// <summary>Readings that the author of the input may not have meant. The caller takes them out.</summary>
     public Queue<string> Warnings { get; } = new();
@@ -59,7 +54,9 @@ internal sealed class RowReader : IDisposable
     /// Whether every line stands for itself and comes as it is in the input. Else the text is worth nothing when it is
     /// cut short or damaged further on.
     /// </summary>
-    public bool IsPlainLines => _records.Cutter is LineCutter && TextInput.IsPlain(_text);
+    public bool IsPlainLines => _records.Cutter is LineCutter && _text.IsPlain;
+
+    private static ReadOnlySpan<byte> Mark => "\ufeff"u8;
 
     private long Number => _records.Number;
 
@@ -71,14 +68,15 @@ internal sealed class RowReader : IDisposable
     public static async ValueTask<RowReader> OpenAsync(
         Stream input, ImportOptions options, CancellationToken cancellationToken)
     {
-        Stream text;
+        ImportText text;
         try
         {
-            text = TextInput.Open(input);
+            // A read of a named pipe cannot be canceled.
+            text = await ImportText.OpenAsync(input, cancellationToken).WaitAsync(cancellationToken);
         }
         catch (InvalidDataException cause)
         {
-            throw CtlException.Failure($"{options.InputName} {cause.Message}; nothing was imported", cause);
+            throw CtlException.Failure($"{options.InputName} is corrupt or truncated: {cause.Message}", cause);
         }
 
         var reader = new RowReader(input, text, options);
@@ -126,9 +124,12 @@ internal sealed class RowReader : IDisposable
             return Bad(record, error);
         }
 
-        if (Notation == Notation.Unknown && row.IsAmbiguous)
+        if (_notation == Notation.Unknown && row.IsAmbiguous)
         {
-            await FindNotationAsync(row, record, cancellationToken);
+            throw CtlException.Failure(
+                $"{_name}:{record.Line}: '{Shorten(row.Key.IsAmbiguous ? row.Key.Text : row.Value.Text)}' may be text "
+                    + "or encoded bytes, so the import stops before this row; run it again with --notation kvctl if "
+                    + "kvctl wrote the file, or with --notation text if such strings are literal");
         }
 
         return Decide(record, row);
@@ -169,9 +170,8 @@ internal sealed class RowReader : IDisposable
             return false;
         }
 
-        // Kept by a version that took a last line without its end for finished: that line may have gone on since.
+        // The last line may have grown since, if only by the LF after its CR.
         _again = Offset > done.Offset ? last : null;
-        Notation = Notation == Notation.Unknown ? done.Notation : Notation;
         return true;
     }
 
@@ -191,7 +191,7 @@ internal sealed class RowReader : IDisposable
             Warn(record, warning);
         }
 
-        return new(record.Number, record.Line, record.IsWhole, text.ToRow(Notation, out string? error), error);
+        return new(record.Number, record.Line, record.IsWhole, text.ToRow(_notation, out string? error), error);
     }
 
     private async ValueTask<InputRecord?> ReadRecordAsync(CancellationToken cancellationToken)
@@ -199,18 +199,18 @@ internal sealed class RowReader : IDisposable
         try
         {
             InputRecord? record = await _records.ReadAsync(cancellationToken);
-            if (record is { Number: 1 } first && first.Bytes.Span.StartsWith(TextInput.Mark))
+            if (record is { Number: 1 } first && first.Bytes.Span.StartsWith(Mark))
             {
-                record = first with { Bytes = first.Bytes[TextInput.Mark.Length..] };
+                record = first with { Bytes = first.Bytes[Mark.Length..] };
             }
 
             return record is null or { IsWhole: false } && _records.Cutter.MissingAtEnd is { } missing
                 ? throw CtlException.Failure($"{_name} is truncated: {missing}")
                 : record;
         }
-        catch (InvalidDataException cause)
+        catch (Exception cause) when (cause is InvalidDataException or DecoderFallbackException)
         {
-            throw CtlException.Failure($"{_name} {cause.Message}", cause);
+            throw Corrupt(cause);
         }
     }
 
@@ -220,15 +220,24 @@ internal sealed class RowReader : IDisposable
         {
             return await _records.PeekAsync(bytes, cancellationToken);
         }
-        catch (InvalidDataException cause)
+        catch (Exception cause) when (cause is InvalidDataException or DecoderFallbackException)
         {
-            throw CtlException.Failure($"{_name} {cause.Message}", cause);
+            throw Corrupt(cause);
         }
     }
+
+    /// <summary>The libraries decode whole blocks, so the fault may be further on.</summary>
+    private CtlException Corrupt(Exception cause) => CtlException.Failure(
+        $"{_name} is corrupt or truncated, in or after line {_records.LastLine}: {cause.Message}", cause);
 
     private async ValueTask RecogniseAsync(CancellationToken cancellationToken)
     {
         string head = await FirstLineAsync(cancellationToken);
+        if (head.Contains('\0'))
+        {
+            throw CtlException.Failure($"{_name} {StrictText.Invalid}: it has NUL bytes; nothing was imported");
+        }
+
         RowFields fields = _fields ?? RowFields.Usual;
         if (head is "{" || IsArrayStart(head))
         {
@@ -257,7 +266,7 @@ internal sealed class RowReader : IDisposable
             }
 
             // No version of kvctl has written CSV: its strings are themselves.
-            Notation = Notation == Notation.Unknown ? Notation.Text : Notation;
+            _notation = _notation == Notation.Unknown ? Notation.Text : _notation;
             _records.Cutter = new CsvCutter(_columns.Delimiter, _columns.IsPadded);
             await SkipLineAsync(cancellationToken);
             return;
@@ -323,52 +332,14 @@ internal sealed class RowReader : IDisposable
             ReadOnlyMemory<byte> head = await PeekAsync(length + 1, cancellationToken);
             bool isAll = head.Length <= length || head.Length >= HeadBytesMax;
             length = head.Length;
-            bool isMarked = head.Span.StartsWith(TextInput.Mark);
-            ReadOnlySpan<byte> text = isMarked ? head.Span[TextInput.Mark.Length..] : head.Span;
+            bool isMarked = head.Span.StartsWith(Mark);
+            ReadOnlySpan<byte> text = isMarked ? head.Span[Mark.Length..] : head.Span;
             text = text.TrimStart(" \t\r\n"u8);
             int end = text.IndexOfAny((byte)'\n', (byte)'\r');
             if (end >= 0 || isAll)
             {
                 return Encoding.UTF8.GetString(end < 0 ? text : text[..end]).Trim();
             }
-        }
-    }
-
-    // Looks ahead without taking a row.
-    private async ValueTask FindNotationAsync(RowText row, InputRecord record, CancellationToken cancellationToken)
-    {
-        var evidence = new NotationEvidence();
-        evidence.Add(row, record.Bytes.Span);
-        ReadOnlyMemory<byte> ahead = await PeekAsync(AheadBytes, cancellationToken);
-        bool isAll = ahead.Length < AheadBytes;
-        IRecordCutter cutter = _records.Cutter.Another();
-        for (int start = 0; start < ahead.Length;)
-        {
-            cutter.Begin();
-            int scanned = 0;
-            int length = cutter.FindEnd(ahead.Span[start..], ref scanned, isAll);
-            if (length < 0 && !isAll)
-            {
-                break;
-            }
-
-            length = length < 0 ? ahead.Length - start : length;
-            ReadOnlyMemory<byte> next = cutter.Trim(ahead.Slice(start, length));
-            start += length;
-            if (RowJson.TryRead(next.Span, _fields, out RowText other, out _))
-            {
-                evidence.Add(other, next.Span);
-            }
-        }
-
-        // Where the rows do not tell, 0.1.0 decides: it knew only kvctl's notation.
-        Notation judged = evidence.Judge();
-        Notation = judged == Notation.Unknown ? Notation.Kvctl : judged;
-        if (Notation == Notation.Kvctl && (judged == Notation.Unknown || !evidence.IsSure))
-        {
-            string text = Shorten(row.Key.IsAmbiguous ? row.Key.Text : row.Value.Text);
-            Warn(record, $"'{text}' is taken for bytes, as in an export of kvctl; if it is text, import again with "
-                + "--notation text");
         }
     }
 

@@ -1,7 +1,9 @@
 // Owns certificates that lie in files. The files are read again while the program runs, so that a renewed certificate
 // needs no restart; files that cannot be read or used then change nothing.
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Base;
 using Kv.Os;
 using Microsoft.Extensions.Logging;
 
@@ -9,6 +11,9 @@ namespace Kv.Rpc.Tls;
 
 public sealed class CertificateFiles
 {
+    /// <summary>More than the authorities that a whole system trusts.</summary>
+    private const int FileBytesMax = 4 << 20;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
     private readonly CertificatePaths _paths;
@@ -70,6 +75,80 @@ public sealed class CertificateFiles
                     .All(own => own.SubjectKeyIdentifierBytes.Span.SequenceEqual(key.Span)));
     }
 
+    /// <summary>Hands the certificate's key, which is from <paramref name="keyPath"/>, to the system's TLS.</summary>
+    internal static X509Certificate2 ForTls(X509Certificate2 certificate, string keyPath, SocketCalls system)
+    {
+        try
+        {
+            return system.ForTls(certificate);
+        }
+        catch (CryptographicException e)
+        {
+            throw new InvalidDataException(
+                $"the key in {keyPath} cannot be imported into the system's key store ({e.Message}): run under an "
+                    + "account whose user profile is loaded", e);
+        }
+    }
+
+    private static string Read(string? path)
+    {
+        if (path is null)
+        {
+            return "";
+        }
+
+        try
+        {
+            using FileStream file =
+                Directory.Exists(path) ? throw new IOException("it is a directory") : CommonFiles.OpenRead(path);
+            return file.CanSeek
+                ? StrictText.Read(file, FileBytesMax)
+                : throw new IOException("it is a pipe, and certificates are reloaded, so they need a file");
+        }
+        catch (InvalidDataException e)
+        {
+            throw new InvalidDataException($"{path} {e.Message}; it must be PEM, which openssl can convert it to", e);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
+        {
+            throw new InvalidDataException($"{path} cannot be read: {e.Message}", e);
+        }
+    }
+
+    /// <summary>All certificates of a file, at least one.</summary>
+    private static X509Certificate2Collection Certificates(string path, string pem)
+    {
+        const string Begin = "-----BEGIN CERTIFICATE-----";
+        var all = new X509Certificate2Collection();
+        try
+        {
+            all.ImportFromPem(pem);
+        }
+        catch (CryptographicException e)
+        {
+            throw new InvalidDataException($"{path} holds a corrupt certificate: {e.Message}", e);
+        }
+
+        // The library skips a malformed block, so a half-written file would lose an intermediate or a CA.
+        return all.Count < pem.AsSpan().Count(Begin)
+            ? throw new InvalidDataException($"{path} holds a truncated or malformed PEM certificate")
+            : all.Count > 0 ? all : throw new InvalidDataException($"{path} holds no certificate in PEM ({Begin})");
+    }
+
+    private static X509Certificate2 WithKey(string path, string pem, string keyPath, string keyPem)
+    {
+        try
+        {
+            return X509Certificate2.CreateFromPem(pem, keyPem);
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
+        {
+            throw new InvalidDataException(
+                $"{keyPath} must hold the RSA or ECDSA key of the first certificate in {path}, in PEM and without a "
+                    + $"password: {e.Message}", e);
+        }
+    }
+
     private Content Current()
     {
         if (_clock.GetElapsedTime(Volatile.Read(ref _lookedAt)) >= Period && _lock.TryEnter())
@@ -93,8 +172,8 @@ public sealed class CertificateFiles
     {
         try
         {
-            byte[][] files = ReadAll();
-            if (files.Zip(_content.Files).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second)))
+            string[] files = ReadAll();
+            if (files.SequenceEqual(_content.Files))
             {
                 return;
             }
@@ -128,29 +207,20 @@ public sealed class CertificateFiles
         }
     }
 
-    private byte[][] ReadAll() =>
-    [
-        .. new[] { _paths.Authorities, _paths.Certificate, _paths.Key }
-            .Select(static path => path is null ? [] : PemReader.Read(path)),
-    ];
+    private string[] ReadAll() => [Read(_paths.Authorities), Read(_paths.Certificate), Read(_paths.Key)];
 
-    private Content Parse(byte[][] files)
+    private Content Parse(string[] files)
     {
-        X509Certificate2Collection? authorities =
-            _paths.Authorities is { } path ? PemReader.Certificates(path, files[0]) : null;
+        X509Certificate2Collection? authorities = _paths.Authorities is { } path ? Certificates(path, files[0]) : null;
         if (_paths.Certificate is not { } own)
         {
             return new Content(files, authorities, null, null);
         }
 
-        X509Certificate2Collection all = PemReader.Certificates(own, files[1]);
+        IEnumerable<X509Certificate2> between = Certificates(own, files[1]).Skip(1);
         string keyPath = _paths.Key ?? own;
-        X509Certificate2 certificate = PemReader.ForTls(
-            PemReader.WithKey(own, all, keyPath, _paths.Key is null ? files[1] : files[2]),
-            keyPath,
-            ThisSystem.Sockets);
-        X509Certificate2Collection between =
-            [.. all.Where(other => !other.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span))];
+        X509Certificate2 certificate = ForTls(
+            WithKey(own, files[1], keyPath, _paths.Key is null ? files[1] : files[2]), keyPath, ThisSystem.Sockets);
 
         // As with OpenSSL, the CA file may supply the intermediate certificates. No root is needed, and Windows would
         // add it to its store of intermediates.
@@ -166,7 +236,7 @@ public sealed class CertificateFiles
     }
 
     private sealed record Content(
-        byte[][] Files,
+        string[] Files,
         X509Certificate2Collection? Authorities,
         X509Certificate2? Certificate,
         SslStreamCertificateContext? Context);

@@ -67,7 +67,11 @@ internal sealed class AdminService(
         AskAsync<SetRulesResponse>((placement, done) => placement.Ask(request, done), context);
 
     public override Task<SetQuotaResponse> SetQuota(SetQuotaRequest request, ServerCallContext context) =>
-        AskAsync<SetQuotaResponse>((placement, done) => placement.Ask(request, done), context);
+        request.Prefix.Length is 0 or > QuotaRules.PrefixBytesMax
+            ? throw Refusal.Of(
+                StatusCode.InvalidArgument,
+                $"the prefix of a quota has 1 to {QuotaRules.PrefixBytesMax} bytes, not {request.Prefix.Length}")
+            : AskAsync<SetQuotaResponse>((placement, done) => placement.Ask(request, done), context);
 
     public override Task<PrefixSizesResponse> PrefixSizes(PrefixSizesRequest request, ServerCallContext context)
     {

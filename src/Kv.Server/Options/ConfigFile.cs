@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Kv.Base;
 using Kv.Os;
 
 namespace Kv.Server.Options;
@@ -11,15 +10,14 @@ internal static class ConfigFile
 
     public static List<(string Key, IReadOnlyList<string> Values)> Read(string path)
     {
-        byte[] bytes;
+        string text;
         try
         {
-            using FileStream file = CommonFiles.OpenRead(path);
-            bytes = TextInput.ReadAll(file, FileBytesMax);
+            text = CommonFiles.ReadStrictText(path, FileBytesMax);
         }
         catch (InvalidDataException e)
         {
-            throw new StartException(ExitCode.Configuration, $"{path} {e.Message}, so it is not a configuration file");
+            throw new StartException(ExitCode.Configuration, $"configuration file {path} {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -35,18 +33,13 @@ internal static class ConfigFile
                 AllowTrailingCommas = true,
                 AllowDuplicateProperties = false,
             };
-            using var document = JsonDocument.Parse(bytes, options);
+            using var document = JsonDocument.Parse(text, options);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 throw new StartException(ExitCode.Configuration, $"{path}: a configuration is one object {{ … }}");
             }
 
             Flatten(document.RootElement, "", path, settings);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException
-            && TextInput.WhyNotUtf8(bytes) is { } why)
-        {
-            throw new StartException(ExitCode.Configuration, $"{path} {why}; save it as UTF-8");
         }
         catch (JsonException e)
         {

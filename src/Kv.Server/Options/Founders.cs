@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Kv.Base;
 using Kv.Os;
 using Kv.Placement;
 using Kv.Placement.Founding;
@@ -83,12 +82,11 @@ internal static class Founders
         string token;
         try
         {
-            using FileStream file = CommonFiles.OpenRead(path);
-            token = string.Join('\n', TextInput.ReadLines(file, 16 * TokenCharsMax)).Trim();
+            token = CommonFiles.ReadStrictText(path, 16 * TokenCharsMax).Trim();
         }
         catch (InvalidDataException e)
         {
-            throw Invalid($"cluster.adminTokenFile {path} {e.Message}, so it holds no token");
+            throw Invalid($"cluster.adminTokenFile {path} {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -267,8 +267,8 @@ internal static class SettingTable
         {
             try
             {
-                using FileStream file = CommonFiles.OpenRead(path);
-                values = [.. TextInput.ReadLines(file, SplitKeysBytesMax).Where(static line => line.Length > 0)];
+                string text = CommonFiles.ReadStrictText(path, SplitKeysBytesMax);
+                values = [.. StrictText.Lines(text).Where(static line => line.Length > 0)];
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
             {

@@ -9,21 +9,14 @@ namespace Kv.Server.Options;
 
 internal static class SettingText
 {
-    private static readonly (string Suffix, long Factor)[] ByteUnits =
-    [
-        ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30), ("TiB", 1L << 40), ("B", 1), ("", 1),
-    ];
-
-    private static readonly (string Suffix, long Factor)[] TimeUnits =
-        [("ms", 1), ("min", 60_000), ("s", 1_000), ("", 1)];
-
     public static long Bytes(string text, long min, long max) =>
-        Number(text, ByteUnits, min, max, "bytes, or with KiB, MiB, GiB");
+        InRange(UnitText.Bytes(text), min, max, "bytes, or with KiB, MiB, GiB");
 
     public static long Ms(string text, long min, long max) =>
-        Number(text, TimeUnits, min, max, "milliseconds, or with ms, s, min");
+        InRange(UnitText.Milliseconds(text, bareUnit: "ms"), min, max, "milliseconds, or with ms, s, min, h, d");
 
-    public static long Count(string text, long min, long max) => Number(text, [("", 1)], min, max, "a whole number");
+    public static long Count(string text, long min, long max) =>
+        InRange(WholeNumber.Parse(text), min, max, "a whole number");
 
     /// <summary>A number for a setting of placement.</summary>
     public static long Of(PlacementSetting setting, string text) => setting.Unit switch
@@ -70,25 +63,7 @@ internal static class SettingText
         ? string.Create(CultureInfo.InvariantCulture, $"[{point.Address}]:{point.Port}")
         : string.Create(CultureInfo.InvariantCulture, $"{point.Address}:{point.Port}");
 
-    private static long Number(string text, (string Suffix, long Factor)[] units, long min, long max, string what)
-    {
-        string allowed = string.Create(CultureInfo.InvariantCulture, $"{what}, from {min} to {max}");
-        text = text.Trim();
-        foreach ((string suffix, long factor) in units)
-        {
-            if (!text.EndsWith(suffix, StringComparison.Ordinal))
-            {
-                continue;
-            }
-
-            return WholeNumber.Parse(text.AsSpan()[..^suffix.Length]) is >= 0 and long number
-                && number <= long.MaxValue / factor
-                && number * factor >= min
-                && number * factor <= max
-                ? number * factor
-                : throw new FormatException(allowed);
-        }
-
-        throw new FormatException(allowed);
-    }
+    private static long InRange(long? number, long min, long max, string what) => number >= min && number <= max
+        ? number.Value
+        : throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"{what}, from {min} to {max}"));
 }

@@ -16,7 +16,7 @@ internal static class ImportRows
         var random = new Random(number);
         return string.Create(ValueBytes, random, static (text, random) =>
         {
-            // What begins with 0x would be taken for hexadecimal digits.
+            // What begins with 0x would need --notation.
             text[0] = 'v';
             for (int i = 1; i < text.Length; i++)
             {

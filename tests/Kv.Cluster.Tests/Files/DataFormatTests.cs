@@ -250,7 +250,7 @@ public sealed partial class DataFormatTests : IDisposable
         string fixture, int nextOrder, string[] flags, Func<IReadOnlyList<string>, Task>? checkMore = null)
     {
         await ExtractAsync(fixture);
-        string expected = await File.ReadAllTextAsync(_folder["expected.jsonl"], Token);
+        string expected = string.Join('\n', ExpectedRows.Read(_folder["expected.jsonl"])) + "\n";
         using LocalCluster cluster = Fixture.OpenPlayground(_folder, Programs.KvServer);
         try
         {
@@ -347,7 +347,7 @@ public sealed partial class DataFormatTests : IDisposable
 
     private async Task CheckRestoredRowsAsync(IReadOnlyList<string> seeds, string expectedFile = "expected.jsonl")
     {
-        string[] expected = await File.ReadAllLinesAsync(_folder[expectedFile], Token);
+        string[] expected = ExpectedRows.Read(_folder[expectedFile]);
         string[] restored = (await Kvctl.RunAsync(seeds, "export", "-", "--sequences")).Succeeded().Output
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));

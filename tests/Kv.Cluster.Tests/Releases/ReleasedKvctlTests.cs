@@ -59,7 +59,8 @@ public sealed class ReleasedKvctlTests
             (await KvctlProcess.RunAsync(Release.KvCtl, cluster.Seeds, [], ["export", "-"])).Succeeded().OutputBytes;
         await client.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty, Token);
 
-        (await Kvctl.RunAsync(cluster.Seeds, exported, "import", "-")).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, exported, "import", "-")).FailedWith(1, "input:1:", "--notation kvctl");
+        (await Kvctl.RunAsync(cluster.Seeds, exported, "import", "-", "--notation", "kvctl")).Succeeded();
 
         Assert.Equal(3 * texts.Length, before.Length);
         Assert.Equal(before, await RowsAsync(client));

@@ -67,7 +67,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             await RollAsync(client, Each(updated, old));
 
             string rows = (await Kvctl.RunAsync(old.Seeds, "export", "-", "--sequences")).Succeeded().Output;
-            Assert.Empty(File.ReadLines(folder["expected.jsonl"]).Except(rows.Split('\n')));
+            Assert.Empty(Files.ExpectedRows.Read(folder["expected.jsonl"]).Except(rows.Split('\n')));
             (await Kvctl.RunAsync(old.Seeds, "watch", "--once", "--from-now")).Succeeded();
         }
         finally

@@ -133,7 +133,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
         (string[] Settings, string[] Said)[] bad =
         [
             ([.. good, "--tls-cert", _folder["none.crt"]], ["none.crt", "cannot be read"]),
-            ([.. good, "--tls-key", _folder["certs/app.key"]], ["app.key", "does not belong"]),
+            ([.. good, "--tls-key", _folder["certs/app.key"]], ["app.key", "key of the first certificate"]),
             ([.. good, "--tls-cert", _folder["certs/app.key"]], ["app.key", "holds no certificate"]),
             ([.. good, "--set", "advertise.peer=10.1.2.3:7401"], ["10.1.2.3", "127.0.0.1", "advertise.peer"]),
             ([.. good.Take(2)], ["tls.ca"]),

@@ -172,7 +172,7 @@ public sealed class StandbyTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
         string fixture = $"{Programs.RepositoryRoot}/tests/Kv.Cluster.Tests/Fixtures/standby-format-1.jsonl";
-        (await KvctlProcess.RunAsync(cluster.Seeds, "import", fixture)).Succeeded();
+        (await KvctlProcess.RunAsync(cluster.Seeds, "import", fixture, "--notation", "kvctl")).Succeeded();
 
         (await KvctlProcess.RunAsync(cluster.Seeds, "standby", "promote", "--yes")).Succeeded();
 

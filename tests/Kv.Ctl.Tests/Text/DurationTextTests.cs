@@ -10,6 +10,8 @@ public sealed class DurationTextTests
     [InlineData("1.5s", 1_500)]
     [InlineData("3", 3_000)]
     [InlineData("2m", 120_000)]
+    [InlineData("2min", 120_000)]
+    [InlineData("1 d", 86_400_000)]
     [InlineData("24h", 86_400_000)]
     public void Parse_Duration_IsUnderstood(string text, double ms) =>
         Assert.Equal(ms, DurationText.Parse(text).TotalMilliseconds);
@@ -20,6 +22,9 @@ public sealed class DurationTextTests
     [InlineData("-1s")]
     [InlineData("25h")]
     [InlineData("1e9")]
+    [InlineData("1M")]
+    [InlineData("1h30m")]
+    [InlineData("99999999999999999999d")]
     [InlineData("soon")]
     [InlineData("NaN")]
     public void Parse_NoDuration_SaysWhatIsOne(string text) =>

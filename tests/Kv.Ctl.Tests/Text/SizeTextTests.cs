@@ -20,6 +20,7 @@ public sealed class SizeTextTests
     [InlineData("0.1")]
     [InlineData("-1GiB")]
     [InlineData("1,5GiB")]
+    [InlineData("500.000")]
     [InlineData("10G")]
     [InlineData("1e3")]
     [InlineData("8192PiB")]

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using Kv.Ctl.Tests.Fakes;
+using Kv.Ctl.Transfer;
 
 namespace Kv.Ctl.Tests.Transfer;
 
@@ -31,24 +32,81 @@ public sealed class ImportFormTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>Each as UTF-8 and UTF-16, with and without a byte-order mark, packed, and by a pipe.</summary>
+    /// <summary>Each as UTF-8 with and without a byte-order mark, as UTF-16, packed, and by a pipe.</summary>
     [Theory]
     [MemberData(nameof(Forms))]
     public async Task Import_RowsOfPeople_AreTheSameInEveryForm(string text)
     {
-        Encoding[] encodings = [new UTF8Encoding(false), Encoding.Unicode, Encoding.BigEndianUnicode];
-        foreach (Encoding encoding in encodings)
+        byte[][] saved =
+        [
+            Encoding.UTF8.GetBytes(text), Encoding.UTF8.GetBytes("\ufeff" + text),
+            Encoding.Unicode.GetBytes("\ufeff" + text), Encoding.BigEndianUnicode.GetBytes("\ufeff" + text),
+        ];
+        foreach (byte[] input in saved.Concat(saved.Select(Pack)))
         {
-            foreach (string mark in (string[])["", "\ufeff"])
-            {
-                byte[] bytes = encoding.GetBytes(mark + text);
-                foreach (byte[] input in (byte[][])[bytes, Pack(bytes)])
-                {
-                    await AssertRowsAsync(await RunAsync(input, "import", Write(input)), People);
-                    await AssertRowsAsync(await RunAsync(input, "import", "-"), People);
-                }
-            }
+            await AssertRowsAsync(await RunAsync(input, "import", Write(input)), People);
+            await AssertRowsAsync(await RunAsync(input, "import", "-"), People);
         }
+    }
+
+    [Theory]
+    [MemberData(nameof(Forms))]
+    public async Task Import_Utf16WithoutAMark_PutsNothing(string text)
+    {
+        foreach (Encoding encoding in (Encoding[])[Encoding.Unicode, Encoding.BigEndianUnicode])
+        {
+            (await RunAsync([], "import", Write(encoding.GetBytes(text)))).FailedWith(1, "rows", "byte-order mark");
+            Assert.Equal(0, _ctl.Data.Count);
+        }
+    }
+
+    [Theory]
+    [InlineData("utf-8", "FC")]
+    [InlineData("utf-16", "00D8")]
+    [InlineData("utf-16BE", "D800")]
+    public async Task Import_InvalidBytesAfterAMark_AreNotReplaced(string name, string invalid)
+    {
+        var encoding = Encoding.GetEncoding(name);
+        byte[] input =
+        [
+            .. encoding.GetBytes("\ufeff{\"key\":\"a\",\"value\":\""), .. Convert.FromHexString(invalid),
+            .. encoding.GetBytes("\"}\n"),
+        ];
+
+        CtlResult result = await RunAsync([], "import", Write(input));
+
+        Assert.Equal((1, 0), (result.ExitCode, _ctl.Data.Count));
+        Assert.Matches("rows(:| is corrupt .* line )1: ", result.Error);
+    }
+
+    [Fact]
+    public async Task Import_GzipOfTwoParts_IsReadWholeOrNotAtAll()
+    {
+        byte[] first = Pack("key,value\na,1\n"u8.ToArray());
+        byte[] whole = [.. first, .. Pack("b,2\n"u8.ToArray())];
+        IEnumerable<byte[]> truncated = Enumerable.Range(2, whole.Length - 2)
+            .Where(length => length != first.Length).Select(length => whole[..length]);
+
+        // The second member's header, and its checksum.
+        IEnumerable<byte[]> corrupt = new[] { first.Length, whole.Length - 8 }
+            .Select(at => (byte[])[.. whole[..at], (byte)~whole[at], .. whole[(at + 1)..]]);
+        foreach (byte[] input in truncated.Concat(corrupt))
+        {
+            (await RunAsync([], "import", Write(input))).FailedWith(1, "rows is corrupt or truncated");
+            Assert.Equal(0, _ctl.Data.Count);
+        }
+
+        await AssertRowsAsync(await RunAsync([], "import", Write(whole)), ("a", "1"), ("b", "2"));
+    }
+
+    [Fact]
+    public async Task Text_ThatComesByteByByte_IsStillDecompressedAndConverted()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using var pipe = new ChunkedStream(Pack(Encoding.Unicode.GetBytes("\ufeffgrüße 🙂")), chunkBytes: 1);
+        await using ImportText text = await ImportText.OpenAsync(pipe, token);
+
+        Assert.Equal("grüße 🙂", await new StreamReader(text).ReadToEndAsync(token));
     }
 
     [Fact]
@@ -152,7 +210,6 @@ public sealed class ImportFormTests : IDisposable
         byte[] ofAnotherCodePage = [.. "key,value\na,1\nb,gr"u8, 0xfc, .. "n\n"u8];
         (await RunAsync([], "import", Write(ofAnotherCodePage))).FailedWith(1, "rows:3", "UTF-8");
         Assert.Equal(0, _ctl.Data.Count);
-        (await RunAsync([], "import", Write([0x50, 0x4b, 3, 4, .. packed]))).FailedWith(1, "rows", "ZIP archive");
     }
 
     [Fact]

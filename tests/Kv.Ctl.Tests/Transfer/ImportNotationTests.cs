@@ -1,11 +1,12 @@
 using System.Text;
 using Kv.Ctl.Tests.Fakes;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Tests.Transfer;
 
 /// <summary>
-/// Text of other tools stays text, and what kvctl exported comes back as the same bytes; where rows could be either,
-/// none is put.
+/// Text of other tools stays text, and what kvctl exported comes back as the same bytes; a row that could be either
+/// stops the import.
 /// </summary>
 public sealed class ImportNotationTests : IDisposable
 {
@@ -16,71 +17,42 @@ public sealed class ImportNotationTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>Strings that no kvctl wrote give the others away.</summary>
-    [Theory]
-    [InlineData(Address, "0x7aNZqZf8k+8xNhIZHSzg")]
-    [InlineData("0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed", "plain")]
-    [InlineData("b64:hello", "text:hello")]
-    [InlineData("0xabc", "text:")]
-    public async Task Import_TextOfAnotherTool_StaysText(string first, string second)
-    {
-        CtlResult result = await ImportAsync(Row("b", first) + Row("a", second));
-
-        Assert.Equal(("", 0), (result.Error, result.ExitCode));
-        Assert.Equal(first, Encoding.UTF8.GetString(_ctl.Data["b"]!));
-        Assert.Equal(second, Encoding.UTF8.GetString(_ctl.Data["a"]!));
-    }
-
-    /// <summary>Scripts for 0.1.0 write them, and so do people who mean the text.</summary>
     [Theory]
     [InlineData(Address)]
     [InlineData("b64:aGVsbG8=")]
     [InlineData("text:hello")]
-    [InlineData("0x68656c6c6f")]
-    public async Task Import_RowThatCouldBeEither_IsReadAsIn010_WithAWarning(string value)
+    public async Task Import_RowThatCouldBeEither_StopsIt_UntilTheNotationIsGiven(string value)
     {
-        string rows = Row("a", "plain") + Row("b", value);
+        string rows = Row("a", "plain") + Row("b", value) + Row("c", "plain");
 
-        CtlResult guessed = await ImportAsync(rows);
-
-        Assert.Equal(0, guessed.ExitCode);
-        Assert.Matches($"rows:2: '{value}'.*--notation text", guessed.Error);
-        Assert.Equal(Kv.Recovery.Text.ByteText.Parse(value), _ctl.Data["b"]);
+        (await ImportAsync(rows, "--dry-run")).FailedWith(1, $"rows:2: '{value}'");
+        (await ImportAsync(rows)).FailedWith(1, $"rows:2: '{value}'", "--notation kvctl", "--notation text");
+        Assert.Equal("a"u8.ToArray(), Assert.Single(_ctl.Data.Rows()).Key);
 
         Assert.Equal(0, (await ImportAsync(rows, "--notation", "text")).ExitCode);
         Assert.Equal(value, Encoding.UTF8.GetString(_ctl.Data["b"]!));
         Assert.Equal(0, (await ImportAsync(rows, "--notation", "kvctl")).ExitCode);
-        Assert.Equal(Kv.Recovery.Text.ByteText.Parse(value), _ctl.Data["b"]);
+        Assert.Equal(ByteText.Parse(value), _ctl.Data["b"]);
     }
 
-    /// <summary>A file that could be an export in every byte is one; what tells nothing else is said.</summary>
     [Fact]
-    public async Task Import_ExportOfBytes_IsTheSameBytes_AndSaysWhatItTookThemFor()
+    public async Task Import_OfAnExport_IsTheSameBytes_InEveryNotation()
     {
-        _ctl.Data["a"] = [0xca, 0xfe];
-        _ctl.Data["b"] = "text"u8.ToArray();
-        string path = Path.Combine(_folder, "rows");
-        Assert.Equal(0, (await _ctl.RunAsync("export", path)).ExitCode);
-        var other = new CtlRun();
+        _ctl.Data.Set([0xff], [0xca, 0xfe]);
+        foreach (string text in (string[])["0xcafe", "text:x", "b64:", "-3.5", " blank"])
+        {
+            _ctl.Data[text] = Encoding.UTF8.GetBytes(text);
+        }
 
-        CtlResult result = await other.RunAsync("import", path);
+        byte[] exported = (await _ctl.RunAsync("export", "-")).OutputBytes;
+        foreach (string[] options in (string[][])[[], ["--notation", "text"], ["--notation", "kvctl"]])
+        {
+            var other = new CtlRun { Input = exported };
+            CtlResult result = await other.RunAsync(["import", "-", .. options]);
 
-        Assert.Equal(0, result.ExitCode);
-        Assert.Equal([0xca, 0xfe], other.Data["a"]);
-        Assert.Contains("rows:1: '0xcafe' is taken for bytes", result.Error, StringComparison.Ordinal);
-        Assert.Contains("--notation text", result.Error, StringComparison.Ordinal);
-        Assert.Equal("", (await other.RunAsync("import", path, "--notation", "kvctl")).Error);
-    }
-
-    /// <summary>Programs write rows for kvctl with everything in hexadecimal digits.</summary>
-    [Fact]
-    public async Task Import_RowsAllInDigitsThatSpellText_AreBytes()
-    {
-        CtlResult result = await ImportAsync(Row("0x75736572732F616E6E", "0xFF00") + Row("0x75736572732F626F62", "0x"));
-
-        Assert.Equal(("", 0), (result.Error, result.ExitCode));
-        Assert.Equal([0xff, 0x00], _ctl.Data["users/ann"]);
-        Assert.Empty(_ctl.Data["users/bob"]!);
+            Assert.Equal(("", 0), (result.Error, result.ExitCode));
+            Assert.Equal(_ctl.Data.Rows(), other.Data.Rows(), RowComparer.Instance);
+        }
     }
 
     [Fact]
@@ -119,20 +91,18 @@ public sealed class ImportNotationTests : IDisposable
         Assert.Equal(_ctl.Data.Rows(), other.Data.Rows(), RowComparer.Instance);
     }
 
-    /// <summary>
-    /// What was found out holds for the rest of the file, also when its beginning is not looked at again.
-    /// </summary>
     [Fact]
-    public async Task Import_Resumed_KeepsWhatItFoundOut()
+    public async Task Import_StoppedAtSuchARow_IsResumedWithTheNotation()
     {
         string checkpoint = Path.Combine(_folder, "checkpoint");
-        string rows = Row("a", "0xabc");
-        Assert.Equal(0, (await ImportAsync(rows, "--resume", checkpoint)).ExitCode);
+        string rows = string.Concat(Enumerable.Range(0, 1_000).Select(i => Row($"a{i}", "v"))) + Row("b", "0xff");
+        (await ImportAsync(rows, "--resume", checkpoint)).FailedWith(1, "rows:1001:");
 
-        CtlResult result = await ImportAsync(rows + Row("b", Address), "--resume", checkpoint);
+        CtlResult result = await ImportAsync(rows, "--resume", checkpoint, "--notation", "kvctl");
 
-        Assert.Equal(("", 0), (result.Error, result.ExitCode));
-        Assert.Equal(Address, Encoding.UTF8.GetString(_ctl.Data["b"]!));
+        Assert.Equal(("", 0, 1_001), (result.Error, result.ExitCode, _ctl.Data.Count));
+        Assert.DoesNotContain("resumed_line\t0", result.Output, StringComparison.Ordinal);
+        Assert.Equal([0xff], _ctl.Data["b"]);
     }
 
     [Theory]

@@ -40,7 +40,7 @@ public sealed class CertificateFilesTests : IDisposable
     public void Key_ThatTheSystemCannotImport_IsRejectedWithThatCause() => Assert.Matches(
         "own.key cannot be imported .*no profile",
         Assert.Throws<InvalidDataException>(
-            () => PemReader.ForTls(_certificates.Server(), KeyPath, new WithoutKeyStore())).Message);
+            () => CertificateFiles.ForTls(_certificates.Server(), KeyPath, new WithoutKeyStore())).Message);
 
     [Fact]
     public void Root_IsToldFromIntermediates_AlsoFromOneOfTheSameName()
@@ -89,8 +89,7 @@ public sealed class CertificateFilesTests : IDisposable
             [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes(pem)],
             [.. utf16.GetPreamble(), .. utf16.GetBytes(pem)],
             Encoding.UTF8.GetBytes($"subject=server\n{pem}\n"),
-            Encoding.UTF8.GetBytes(root + "\n" + pem),
-            own.RawData,
+            Encoding.UTF8.GetBytes(pem + "\n" + root),
             Encoding.UTF8.GetBytes($"0 s:CN = server\n{pem}"),
             Encoding.UTF8.GetBytes(pem.ReplaceLineEndings(" ")),
         ];
@@ -120,21 +119,16 @@ public sealed class CertificateFilesTests : IDisposable
         [
             ([], Text(key), "own.pem holds no certificate"),
             (Text("hello"), Text(key), "own.pem holds no certificate"),
-            (Text(pem[..200]), Text(key), "own.pem holds no certificate"),
-            (own.Export(X509ContentType.Pkcs12), Text(key), "own.pem is a PKCS #12 file"),
-            (Text(pem), Text(pem), "own.key holds no private key"),
-            (Text(pem), Text(TestCertificates.KeyPem(_certificates.Client())), "own.key does not belong"),
-            (Text(pem), Text("-----BEGIN ENCRYPTED PRIVATE KEY-----\n"), "own.key holds a key with a password"),
-            (Text(pem), [0x30, 0x82, 1, 2], "own.key is binary"),
-            (Text(Convert.ToBase64String(Text(pem))), Text(key), "it is base64-encoded"),
-            (Text(pem), Text(key.ReplaceLineEndings(@"\n")), "its line breaks are escaped"),
-            (Text("{ \"data\": {} }"), Text(key), "it is JSON"),
-            (Text($"{pem}\n{pem[..200]}"), Text(key), "own.pem holds a broken certificate"),
-            (Text(pem), Text(key[..100]), "truncated or corrupt"),
-            (Text(pem), [], "the file is empty"),
-            (Text(pem.Replace("CERTIFICATE", "CERTIFICATE REQUEST")), Text(key), "it is a signing request"),
-            (new X509Certificate2Collection(own).Export(X509ContentType.Pkcs7)!, Text(key), "is a PKCS #7 file"),
-            (Text(WithEd25519Key()), Text(key), "has an Ed25519 key"),
+            (Text(pem[..200]), Text(key), "own.pem holds a truncated"),
+            (Text($"{pem}\n{pem[..200]}"), Text(key), "own.pem holds a truncated"),
+            (own.RawData, Text(key), "own.pem is not valid UTF-8"),
+            (Text(pem), own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKey(), "own.key is not valid UTF-8"),
+            (Text(pem), Text(pem), "own.key must hold"),
+            (Text(pem), Text(TestCertificates.KeyPem(_certificates.Client())), "own.key must hold"),
+            (Text(pem), Text(key.Replace("PRIVATE", "ENCRYPTED PRIVATE")), "without a password"),
+            (Text(pem), Text(key[..100]), "own.key must hold"),
+            (Text($"{_certificates.Root.ExportCertificatePem()}\n{pem}"), Text(key), "key of the first certificate"),
+            (Text(WithEd25519Key()), Text(key), "RSA or ECDSA key"),
         ];
         foreach ((byte[] certificate, byte[] keyBytes, string said) in bad)
         {
@@ -142,6 +136,7 @@ public sealed class CertificateFilesTests : IDisposable
             File.WriteAllBytes(KeyPath, keyBytes);
             InvalidDataException e = Assert.Throws<InvalidDataException>(Open);
             Assert.Contains(said, e.Message, StringComparison.Ordinal);
+            Assert.DoesNotContain(key[70..90], e.ToString(), StringComparison.Ordinal);
         }
 
         File.Delete(OwnPath);

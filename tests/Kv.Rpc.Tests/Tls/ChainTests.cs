@@ -29,9 +29,12 @@ public sealed class ChainTests : IDisposable
     }
 
     [Fact]
-    public async Task BothSidesSendTheirChain_AlsoOnLaterConnections()
+    public async Task BothSidesSendTheChainOfTheirFile_AlsoOnLaterConnections()
     {
-        SslStreamCertificateContext chain = Context(Issuer.Leaf(_intermediate), _intermediate);
+        using X509Certificate2 other = Issuer.Ca("other");
+        CertificateFiles files = FilesOf([other, _root], Issuer.Leaf(_intermediate), _intermediate);
+        Assert.Equal([other, _root], files.Authorities!);
+        SslStreamCertificateContext chain = files.Context!;
         await using EchoServer server = await StartAsync(chain);
 
         for (int connection = 0; connection < 3; connection++)
@@ -119,6 +122,24 @@ public sealed class ChainTests : IDisposable
 
     private static SslStreamCertificateContext Context(X509Certificate2 leaf, params X509Certificate2[] chain) =>
         SslStreamCertificateContext.Create(leaf, [.. chain], offline: true);
+
+    private static CertificateFiles FilesOf(X509Certificate2Collection authorities, params X509Certificate2[] chain)
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("kvtest-");
+        try
+        {
+            string ca = Path.Combine(folder.FullName, "ca.pem");
+            string own = Path.Combine(folder.FullName, "own.pem");
+            File.WriteAllText(ca, authorities.ExportCertificatePems());
+            File.WriteAllLines(
+                own, [.. chain.Select(static one => one.ExportCertificatePem()), TestCertificates.KeyPem(chain[0])]);
+            return new CertificateFiles(new CertificatePaths(ca, own), TimeProvider.System);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
 
     private Task<EchoServer> StartAsync(SslStreamCertificateContext own) => EchoServer.StartAsync(port => port with
     {

@@ -71,16 +71,14 @@ class TokenSource:
         try:
             token = self._token() if callable(self._token) else self._token
         except UnicodeDecodeError as error:
-            found = "UTF-16 or UTF-32" if 0 in error.object else "another encoding, such as Latin-1"
-            raise InvalidRequestError(f"the token is not {error.encoding}, but {found}: save it as UTF-8") from None
+            # The error's own text quotes a byte of the token.
+            raise InvalidRequestError(f"the token is not {error.encoding} ({error.reason}): save it as UTF-8") from None
         if token is None:
             return []
         if not isinstance(token, str):
             raise TypeError(f"a token is a str, or a plain function that returns one, not {type(token).__name__}")
         token = token.lstrip("\ufeff").strip()
-        if "\0" in token:
-            raise InvalidRequestError("the token has zero bytes, as UTF-16 or UTF-32 has: save it as UTF-8")
         # gRPC would quote an invalid header in its error.
         if not re.fullmatch(r"[!-~]{1,256}", token):
-            raise InvalidRequestError("a token is one word of 1 to 256 ASCII characters")
+            raise InvalidRequestError("a token is one word of 1 to 256 ASCII characters, and its file is in UTF-8")
         return [("authorization", f"Bearer {token}")]
