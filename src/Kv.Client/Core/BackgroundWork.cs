@@ -31,7 +31,7 @@ internal sealed class BackgroundWork(IKvClient client, string kind, string name)
     /// <summary>Whether the cluster is unavailable for now.</summary>
     public static bool IsOutage(Exception? cause) => cause switch
     {
-        KvException { IsClusterReplaced: true } => false,
+        KvException { IsClusterReplaced: true } or KvException { IsContextStuck: true } => false,
         KvTimeoutException or KvUndeterminedException or KvDiskFullException or KvReadOnlyException => true,
         KvUnavailableException unavailable => !unavailable.IsClosed,
         KvBatchException or KvMultiGetException or KvDeleteRangeException => IsOutage(cause.InnerException),

@@ -1,54 +1,34 @@
-// Owns where a user's function runs: on the synchronization context or task scheduler of the method's caller. A caller
-// that blocks its context while it waits for the result would deadlock, so then the thread pool runs the function.
-using System.Runtime.CompilerServices;
-
+// Owns where a user's function runs: always on the synchronization context or task scheduler of the method's caller.
+// If that context does not begin a callback within the operation timeout, the method fails. Nothing here waits in the
+// context, so the failure reaches a caller that blocks it.
 namespace Kv.Client.Core;
 
-/// <summary>Create it on the caller's thread, before the first await. Thread-safe.</summary>
-internal sealed class CallerContext : SynchronizationContext
+/// <summary>Create it on the caller's thread, before the first await. It runs one function at a time.</summary>
+/// <param name="client">Has the timeout.</param>
+internal sealed class CallerContext(IKvClient client) : SynchronizationContext
 {
-    private const int LookMs = 10;
-
-    // A context counts as blocked if it runs no callback while the caller's thread waits for the first of these times,
-    // or for the second whatever that thread does.
-    private const int WaitingMsMax = 500;
-    private const int SilentMsMax = 5_000;
-
-    // The callback that each blocked context has missed. Until it runs, further calls need not wait again.
-    private static readonly ConditionalWeakTable<object, Task> Missed = [];
-
     private readonly SynchronizationContext? _context = Unwrap(Current);
     private readonly TaskScheduler _scheduler = TaskScheduler.Current;
 
-    // The thread that ran the context last.
-    private volatile Thread _thread = Thread.CurrentThread;
+    // Of the latest run: why the context did not begin one of its continuations.
+    private volatile TaskCompletionSource<Exception>? _stuck;
 
     private bool IsThreadPool => _context is null && _scheduler == TaskScheduler.Default;
 
-    private object Target => (object?)_context ?? _scheduler;
+    private bool IsCurrent => ((object?)_context ?? _scheduler) == ((object?)Unwrap(Current) ?? TaskScheduler.Current);
 
-    /// <summary>Calls the function in the caller's context. Its continuations follow the same rule.</summary>
-    public ValueTask<T> CallAsync<T>(Func<T> function)
-    {
-        if (IsThreadPool || Target == ((object?)Unwrap(Current) ?? TaskScheduler.Current))
-        {
-            return new ValueTask<T>(IsThreadPool ? function() : CallIn(this, function));
-        }
+    /// <summary>
+    /// Calls the function in the caller's context. After a timeout or a cancellation it never starts.
+    /// </summary>
+    public ValueTask<T> CallAsync<T>(Func<T> function, CancellationToken cancellationToken) =>
+        IsThreadPool || IsCurrent ? new(function()) : new(CallLaterAsync(function, cancellationToken));
 
-        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = DispatchAsync(() =>
-        {
-            try
-            {
-                result.SetResult(CallIn(this, function));
-            }
-            catch (Exception e)
-            {
-                result.SetException(e);
-            }
-        });
-        return new ValueTask<T>(result.Task);
-    }
+    /// <summary>
+    /// Calls the function likewise, and waits for its task. If a continuation times out, the wait fails. That
+    /// continuation still runs once the context is free, so that the function can clean up.
+    /// </summary>
+    public Task<T> RunAsync<T>(Func<Task<T>> function, CancellationToken cancellationToken) =>
+        IsThreadPool ? function() : RunInContextAsync(function, cancellationToken);
 
     public static T CallIn<T>(SynchronizationContext? context, Func<T> function)
     {
@@ -56,11 +36,7 @@ internal sealed class CallerContext : SynchronizationContext
         return function();
     }
 
-    public override void Post(SendOrPostCallback d, object? state) => _ = DispatchAsync(() =>
-    {
-        using var entered = new Scope(this);
-        d(state);
-    });
+    public override void Post(SendOrPostCallback d, object? state) => _ = ContinueAsync(d, state, _stuck!);
 
 #pragma warning disable VSTHRD001 // A context has to pass callbacks on to the one that it wraps.
     public override void Send(SendOrPostCallback d, object? state) =>
@@ -90,51 +66,96 @@ internal sealed class CallerContext : SynchronizationContext
         _ => context,
     };
 
-    /// <summary>Runs the action exactly once, with the async-local values of this call.</summary>
-    private async Task DispatchAsync(Action action)
+    private async Task<T> RunInContextAsync<T>(Func<Task<T>> function, CancellationToken cancellationToken)
+    {
+        var stuck = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _stuck = stuck;
+        Task<T> running = await CallAsync(() => CallIn(this, function), cancellationToken).ConfigureAwait(false);
+        return await Task.WhenAny(stuck.Task, running).ConfigureAwait(false) == running
+            ? await running.ConfigureAwait(false)
+            : throw await stuck.Task.ConfigureAwait(false);
+    }
+
+    private async Task<T> CallLaterAsync<T>(Func<T> function, CancellationToken cancellationToken)
+    {
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await BeginAsync(Call, runsIfLate: false, cancellationToken).ConfigureAwait(false);
+        return await result.Task.ConfigureAwait(false);
+
+        void Call()
+        {
+            try
+            {
+                result.SetResult(function());
+            }
+            catch (Exception e)
+            {
+                result.SetException(e);
+            }
+        }
+    }
+
+    private async Task ContinueAsync(SendOrPostCallback callback, object? state, TaskCompletionSource<Exception> stuck)
+    {
+        try
+        {
+            await BeginAsync(Continue, runsIfLate: true, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            stuck.TrySetResult(e);
+        }
+
+        void Continue()
+        {
+            using var entered = new Scope(this);
+            callback(state);
+        }
+    }
+
+    /// <summary>Queues the action with this call's async-local values, and waits until it begins.</summary>
+    private async Task BeginAsync(Action action, bool runsIfLate, CancellationToken cancellationToken)
     {
         var values = ExecutionContext.Capture();
-        Action? pending = values is null ? action : () => ExecutionContext.Run(values, _ => action(), state: null);
-        void RunOnce() => Interlocked.Exchange(ref pending, null)?.Invoke();
+        Action flowing = values is null ? action : () => ExecutionContext.Run(values, _ => action(), state: null);
 
-        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        // Whichever completes it decides: the context, or the end of the wait.
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
             Enqueue(_context, _scheduler, () =>
             {
-                _thread = Thread.CurrentThread;
-                arrived.SetResult();
-                RunOnce();
+                if (begun.TrySetResult() || runsIfLate)
+                {
+                    flowing();
+                }
             });
-            await WaitUnlessBlockedAsync(arrived.Task).ConfigureAwait(false);
         }
-        catch (Exception) when (!arrived.Task.IsCompleted)
+        catch (Exception e) when (begun.TrySetResult())
         {
-            // The context has shut down.
-        }
-
-        if (!arrived.Task.IsCompleted)
-        {
-            Missed.AddOrUpdate(Target, arrived.Task);
-            ThreadPool.QueueUserWorkItem(_ => RunOnce());
-        }
-    }
-
-    /// <summary>In real time, because a test's clock may stand still.</summary>
-    private async Task WaitUnlessBlockedAsync(Task arrived)
-    {
-        bool wasBlocked = Missed.TryGetValue(Target, out Task? missed) && !missed.IsCompleted;
-        (int waitingMsMax, int silentMsMax) = wasBlocked ? (0, 2 * LookMs) : (WaitingMsMax, SilentMsMax);
-        int waitingMs = 0;
-        for (int silentMs = 0; silentMs < silentMsMax && !arrived.IsCompleted; silentMs += LookMs)
-        {
-            waitingMs = _thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin) ? waitingMs + LookMs : 0;
-            if (waitingMs > waitingMsMax)
+            throw new KvException(
+                "the caller's synchronization context or task scheduler rejected the function, which was abandoned: "
+                    + $"{e.GetBaseException().Message}. End the call before its context shuts down",
+                e)
             {
-                return;
-            }
+                IsContextStuck = true,
+            };
+        }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(LookMs), TimeProvider.System).ConfigureAwait(false);
+        // In real time: a test that advances the client's clock does not make the context late.
+        TimeSpan timeout = (KvClient.Inside(client)?.Options ?? new KvClientOptions()).OperationTimeout;
+        await begun.Task.WaitAsync(timeout, TimeProvider.System, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (begun.TrySetResult())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new KvTimeoutException(
+                $"the function waited {(long)timeout.TotalMilliseconds} ms for its caller's synchronization context or "
+                    + "task scheduler, and was abandoned. The caller blocks its own context with .Result or .Wait(), "
+                    + "or other work occupies it. Await the call instead, or make it in Task.Run")
+            {
+                IsContextStuck = true,
+            };
         }
     }
 

@@ -22,4 +22,7 @@ public class KvException : Exception
 
     /// <summary>Whether another cluster has taken the place of the client's, so that waiting does not help.</summary>
     internal bool IsClusterReplaced { get; set; }
+
+    /// <summary>Whether the caller's context did not run a function. A retry would keep that caller blocked.</summary>
+    internal bool IsContextStuck { get; init; }
 }

@@ -116,7 +116,12 @@ public sealed class KvLock : IAsyncDisposable
     /// Releases the lock. An unreachable cluster is not an error: this method waits while the lock is held, and the
     /// client then keeps trying in the background.
     /// </summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => ReleaseAsync(isHolderRunning: false);
+
+    /// <summary>
+    /// A holder that may still run learns of the release by <see cref="Lost"/>, before any successor.
+    /// </summary>
+    internal async ValueTask ReleaseAsync(bool isHolderRunning)
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 1)
         {
@@ -127,7 +132,13 @@ public sealed class KvLock : IAsyncDisposable
         await StopRenewingAsync().ConfigureAwait(false);
         TimeSpan left = Left;
         bool isGone = _isGone && !_hasLeftSite;
-        if ((_hasLeftSite || !Lost.IsCancellationRequested) && left > TimeSpan.Zero)
+        bool mayBeHeld = (_hasLeftSite || !Lost.IsCancellationRequested) && left > TimeSpan.Zero;
+        if (isHolderRunning)
+        {
+            await _lost.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (mayBeHeld)
         {
             _lost.CancelAfter(_hasLeftSite ? TimeSpan.Zero : Timeout.InfiniteTimeSpan);
             using var late = new CancellationTokenSource(left, _clock);

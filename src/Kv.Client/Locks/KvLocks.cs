@@ -115,7 +115,7 @@ public static class KvLocks
     {
         ArgumentNullException.ThrowIfNull(lead);
         options = (options ?? KvLockOptions.Default) with { WaitThroughOutages = true, Fair = true };
-        var caller = new CallerContext();
+        var caller = new CallerContext(client);
         while (true)
         {
             KvLock leadership = await client.LockAsync(name, options, cancellationToken).ConfigureAwait(false);
@@ -125,14 +125,8 @@ public static class KvLocks
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
                 try
                 {
-                    // The lock may expire while the call waits for the caller's context.
-                    bool hasLed = false;
-                    Task leading = await caller.CallAsync(() =>
-                    {
-                        hasLed = leadership.IsHeld;
-                        return hasLed ? lead(leadership, ending.Token) : Task.CompletedTask;
-                    }).ConfigureAwait(false);
-                    await TransactionFunction.WaitAsync(leading).ConfigureAwait(false);
+                    bool hasLed = await caller.RunAsync(() => TryLeadAsync(leadership, ending.Token), cancellationToken)
+                        .ConfigureAwait(false);
                     if (hasLed && !leadership.IsLost)
                     {
                         return;
@@ -142,6 +136,11 @@ public static class KvLocks
                     leadership.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
                 {
                     // The next turn follows.
+                }
+                catch (KvException cause) when (cause.IsContextStuck)
+                {
+                    await leadership.ReleaseAsync(isHolderRunning: true).ConfigureAwait(false);
+                    throw;
                 }
                 catch (KvException cause) when (cause is KvLockLostException || BackgroundWork.IsOutage(cause))
                 {
@@ -154,6 +153,18 @@ public static class KvLocks
                 using BackgroundWork election = NewWork(client, "election", name, options);
                 await election.BackOffAsync(failure, cancellationToken).ConfigureAwait(false);
             }
+        }
+
+        async Task<bool> TryLeadAsync(KvLock leadership, CancellationToken ending)
+        {
+            // The lock may expire while the call waits for the caller's context.
+            if (!leadership.IsHeld)
+            {
+                return false;
+            }
+
+            await TransactionFunction.WaitAsync(lead(leadership, ending)).ConfigureAwait(false);
+            return true;
         }
     }
 

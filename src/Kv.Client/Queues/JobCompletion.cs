@@ -3,22 +3,25 @@ using Kv.Client.Core;
 namespace Kv.Client.Queues;
 
 /// <summary>Retries the transaction that completes a job, so that an outage does not fail work that is done.</summary>
+/// <param name="client">The queue's client.</param>
 /// <param name="claim">The job's claim.</param>
 /// <param name="writes">Reports the failures, and spaces the retries.</param>
 /// <param name="attempt">The handler's token, which ends the retries.</param>
-internal sealed class JobCompletion(JobClaim claim, BackgroundWork writes, CancellationToken attempt)
+internal sealed class JobCompletion(IKvClient client, JobClaim claim, BackgroundWork writes, CancellationToken attempt)
 {
     public Task RunAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken) =>
         claim.Completion = RetryAsync(work, cancellationToken);
 
     private async Task RetryAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken)
     {
+        var caller = new CallerContext(client);
         KvException? doubt = null;
         while (true)
         {
             try
             {
-                await claim.CommitAsync(work, cancellationToken).ConfigureAwait(false);
+                Task commit = await caller.CallAsync(Commit, cancellationToken).ConfigureAwait(false);
+                await commit.ConfigureAwait(false);
                 writes.Report(cause: null);
                 return;
             }
@@ -39,6 +42,8 @@ internal sealed class JobCompletion(JobClaim claim, BackgroundWork writes, Cance
                 throw;
             }
         }
+
+        Task Commit() => claim.CommitAsync(work, cancellationToken);
     }
 
     private async Task<bool> MayRetryAsync(KvException cause, CancellationToken cancellationToken)

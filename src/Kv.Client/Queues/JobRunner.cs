@@ -144,7 +144,7 @@ internal sealed class JobRunner(
         using Activity? activity = QueueMetrics.StartActivity(queue, id, record);
         try
         {
-            var job = new KvJob(id, record, new JobCompletion(claim, writes, cancellationToken));
+            var job = new KvJob(id, record, new JobCompletion(queue.Client, claim, writes, cancellationToken));
             await TransactionFunction.WaitAsync(handler(job, cancellationToken)).ConfigureAwait(false);
 
             // A handler that did not await its completion, or swallowed its failure, must not lose those writes.

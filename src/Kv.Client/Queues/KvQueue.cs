@@ -149,10 +149,13 @@ public sealed class KvQueue
     public Task<bool> RemoveDeadLetterAsync(string id, CancellationToken cancellationToken = default) =>
         TakeDeadLetterAsync(id, isRetried: false, cancellationToken);
 
-    private Task<bool> TakeDeadLetterAsync(string id, bool isRetried, CancellationToken cancellationToken)
+    private async Task<bool> TakeDeadLetterAsync(string id, bool isRetried, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(id);
-        return Client.TransactAsync(
+
+        // This function is not the caller's, so it must not wait for the caller's context.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return await Client.TransactAsync(
             async transaction =>
             {
                 if (await transaction.GetAsync(Keys.Dead(id)).ConfigureAwait(false) is not { } value)
@@ -171,7 +174,7 @@ public sealed class KvQueue
 
                 return true;
             },
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
     }
 
     private (string Id, KvBytes Key, KvBytes Value) NewJob(KvBytes payload, TimeSpan delay)

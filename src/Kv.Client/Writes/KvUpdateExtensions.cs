@@ -79,9 +79,10 @@ public static class KvUpdateExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        var caller = new CallerContext();
+        var caller = new CallerContext(client);
         return SwapAsync(
-            client, key.NotNull(), held => caller.CallAsync(() => change(held?.Value)), options, cancellationToken);
+            client, key.NotNull(), held => caller.CallAsync(() => change(held?.Value), cancellationToken), options,
+            cancellationToken);
     }
 
     /// <summary>For the library's own functions, which may run on any thread.</summary>

@@ -19,7 +19,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     /// <summary>Later runs take range intents at once: see <see cref="CommitTurn.NeedsIntents"/>.</summary>
     private const int OneRoundRunsMax = 2;
 
-    private readonly CallerContext _caller = new();
+    private readonly CallerContext _caller = new(client);
     private readonly Instant _begun = Instant.Now(client.Options.Clock);
     private readonly long _budgetMs = (long)client.Options.OperationTimeout.TotalMilliseconds;
 
@@ -63,11 +63,9 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 T result;
                 try
                 {
-                    Task<T> StartAsync() =>
-                        TransactionFunction.RunAsync(work, state, client.Options, cancellationToken);
-                    Task<T> running =
-                        run == 1 ? StartAsync() : await _caller.CallAsync(StartAsync).ConfigureAwait(false);
-                    result = await running.ConfigureAwait(false);
+                    result = await _caller.RunAsync(
+                        () => TransactionFunction.RunAsync(work, state, client.Options, cancellationToken),
+                        cancellationToken).ConfigureAwait(false);
                 }
                 catch (Exception e)
                 {
@@ -91,7 +89,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 
                 keys = draft.KeysToReserve();
             }
-            catch (KvTimeoutException last) when (run > 1)
+            catch (KvTimeoutException last) when (run > 1 && !last.IsContextStuck)
             {
                 throw new KvTimeoutException($"{DescribeConflicts(run - 1)}. Its next run ended: {last.Message}")
                 {
