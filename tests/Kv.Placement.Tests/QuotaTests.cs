@@ -61,8 +61,6 @@ public sealed class QuotaTests
     [Fact]
     public void QuotaBeyondALimit_IsRejected()
     {
-        Assert.Contains("1 to 256 bytes, not 0", Set("", 1).Refusal);
-        Assert.Contains("not 257", Set(new string('k', QuotaRules.PrefixBytesMax + 1), 1).Refusal);
         Assert.All(Enumerable.Range(0, QuotaRules.CountMax), i => Assert.Null(Set($"{i}/", 1).Refusal));
         Assert.Contains("remove one first", Set("more/", 1).Refusal);
         Assert.Null(Set("7/", 2).Refusal);

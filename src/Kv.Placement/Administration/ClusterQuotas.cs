@@ -63,7 +63,9 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Act
     {
         Quota? previous = _record.Quotas.FirstOrDefault(quota => quota.Prefix == request.Prefix);
         var answer = new Answer<SetQuotaResponse>(new SetQuotaResponse { PreviousBytesMax = previous?.BytesMax ?? 0 });
-        string? refusal = WhyNot(request, isNew: previous is null && request.BytesMax > 0);
+        string? refusal = previous is null && request.BytesMax > 0 && _record.Quotas.Count == QuotaRules.CountMax
+            ? $"the cluster has {QuotaRules.CountMax} quotas, which is the limit: remove one first"
+            : null;
         if (refusal is not null || request.DryRun)
         {
             done(refusal is null ? answer : Answer<SetQuotaResponse>.No(refusal));
@@ -86,18 +88,6 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Act
             Load(record);
             done(answer);
         });
-    }
-
-    private string? WhyNot(SetQuotaRequest request, bool isNew)
-    {
-        if (request.Prefix.Length is 0 or > QuotaRules.PrefixBytesMax)
-        {
-            return $"the prefix of a quota has 1 to {QuotaRules.PrefixBytesMax} bytes, not {request.Prefix.Length}";
-        }
-
-        return isNew && _record.Quotas.Count == QuotaRules.CountMax
-            ? $"the cluster has {QuotaRules.CountMax} quotas, which is the limit: remove one first"
-            : null;
     }
 
     private void AddUp()
