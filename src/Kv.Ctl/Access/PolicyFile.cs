@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Kv.Ctl.Text;
 using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;

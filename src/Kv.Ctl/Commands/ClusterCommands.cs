@@ -5,7 +5,6 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;

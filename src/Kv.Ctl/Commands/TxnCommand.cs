@@ -2,7 +2,6 @@ using System.CommandLine;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Os;
 using Kv.Recovery.Data;
