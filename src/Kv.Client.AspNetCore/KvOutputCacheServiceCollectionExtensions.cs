@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 // The namespace of every host's Add methods, so that no using is needed to find this one.
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers <see cref="KvOutputCacheStore"/> with the services of a host.</summary>
+/// <summary>Registers the output cache with the services of a host.</summary>
 public static class KvOutputCacheServiceCollectionExtensions
 {
     /// <summary>Adds output caching, stored through the host's <see cref="IKvClient"/>.</summary>

@@ -13,7 +13,7 @@ namespace Kv.Client.AspNetCore;
 /// Stores the output cache of ASP.NET Core in a cluster, shared by all hosts. Safe for use from several threads.
 /// While the cluster is unavailable, nothing is found or stored, and an eviction throws.
 /// </summary>
-public sealed class KvOutputCacheStore : IOutputCacheStore
+internal sealed class KvOutputCacheStore : IOutputCacheStore
 {
     internal const string DefaultPrefix = "output-cache/";
 

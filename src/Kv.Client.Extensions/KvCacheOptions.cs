@@ -1,23 +1,15 @@
 namespace Kv.Client.Extensions;
 
-/// <summary>Options of <see cref="KvDistributedCache"/>.</summary>
+/// <summary>Options of the distributed cache.</summary>
 public sealed class KvCacheOptions
 {
-    /// <summary>
-    /// Gets or sets the key prefix of all entries. Store nothing else under it: the cache deletes old keys there.
-    /// </summary>
+    /// <summary>Gets or sets the key prefix of all entries. Store nothing else under it.</summary>
     public string Prefix { get; set; } = "cache/";
 
     /// <summary>
     /// Gets or sets the sliding expiration of entries that are set without any expiration. It must be positive.
     /// </summary>
     public TimeSpan DefaultSlidingExpiration { get; set; } = TimeSpan.FromMinutes(20);
-
-    /// <summary>
-    /// Gets or sets how often expired entries without a TTL are deleted, over all processes that share the prefix.
-    /// Sweeps stop once every entry has a TTL. It must be positive.
-    /// </summary>
-    public TimeSpan SweepInterval { get; set; } = TimeSpan.FromMinutes(30);
 
     /// <summary>
     /// Gets or sets how long a read or a synchronous call waits for a response, within the client's

@@ -2,13 +2,12 @@ using Kv.Client;
 using Kv.Client.Extensions;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 // Where every host has its Add methods, so that no using is needed to find these.
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers <see cref="KvDistributedCache"/> with the services of a host.</summary>
+/// <summary>Registers the distributed cache with the services of a host.</summary>
 public static class KvCacheServiceCollectionExtensions
 {
     /// <summary>
@@ -23,13 +22,10 @@ public static class KvCacheServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<KvCacheOptions>().Configure(configure ?? (static _ => { }));
-        services.TryAddSingleton(static provider => new KvDistributedCache(
+        services.Replace(ServiceDescriptor.Singleton<IDistributedCache>(static provider => new KvDistributedCache(
             provider.GetRequiredService<IKvClient>(),
             provider.GetRequiredService<IOptions<KvCacheOptions>>().Value,
-            provider.GetService<TimeProvider>(),
-            provider.GetService<ILoggerFactory>()));
-        services.Replace(ServiceDescriptor.Singleton<IDistributedCache>(
-            static provider => provider.GetRequiredService<KvDistributedCache>()));
+            provider.GetService<TimeProvider>())));
         return services;
     }
 }

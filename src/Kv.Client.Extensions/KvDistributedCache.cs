@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text.Unicode;
 using Kv.Client.Core;
 using Microsoft.Extensions.Caching.Distributed;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Extensions;
 
@@ -17,53 +16,36 @@ namespace Kv.Client.Extensions;
 /// without a response. Until the cluster responds again, all calls but <see cref="RemoveAsync"/> then throw
 /// <see cref="KvUnavailableException"/> at once.
 /// </remarks>
-public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, IDisposable
+internal sealed class KvDistributedCache : IDistributedCache
 {
     private const int KeyBytesMax = 8 * 1024;
 
     /// <summary>The longest TTL of a key.</summary>
     private static readonly long TicksMax = TimeSpan.FromDays(36_500).Ticks;
 
-    /// <summary>In place of the time of the last sweep: it found only keys with a TTL, so no other is needed.</summary>
-    private static readonly byte[] NothingToSweep = [1];
-
     private readonly IKvClient _client;
     private readonly KvCacheOptions _options;
     private readonly OutageBreaker _breaker;
     private readonly TimeSpan _patience;
     private readonly TimeProvider _clock;
-    private readonly ILogger? _log;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _sweepLock = new();
-    private Task _sweep = Task.CompletedTask;
-    private long _sweepDueTicks;
-    private int _isDisposed;
-    private volatile bool _wroteWithoutTtl;
 
     /// <summary>Creates a cache. It does not dispose the client.</summary>
     /// <param name="client">The client.</param>
     /// <param name="options">The cache options; null = the defaults.</param>
     /// <param name="clock">The clock; only tests replace it.</param>
-    /// <param name="loggers">Receives the log; null = no log.</param>
-    public KvDistributedCache(
-        IKvClient client, KvCacheOptions? options = null, TimeProvider? clock = null, ILoggerFactory? loggers = null)
+    public KvDistributedCache(IKvClient client, KvCacheOptions? options = null, TimeProvider? clock = null)
     {
         ArgumentNullException.ThrowIfNull(client);
         _client = client;
         _options = options ?? new KvCacheOptions();
         ArgumentException.ThrowIfNullOrEmpty(_options.Prefix, "Prefix");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.DefaultSlidingExpiration, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.SweepInterval, TimeSpan.Zero);
         _breaker = new OutageBreaker(client, "distributed cache", _options.Prefix) { HasIdempotentWrites = true };
         _patience = _options.FailFastAfter ?? _breaker.Patience;
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_patience, TimeSpan.Zero, "FailFastAfter");
         ArgumentOutOfRangeException.ThrowIfGreaterThan(_patience, TimeSpan.FromDays(1), "FailFastAfter");
         _clock = clock ?? TimeProvider.System;
-        _log = loggers?.CreateLogger("Kv.Client.Cache");
     }
-
-    /// <summary>When the sweep of all processes ran last, as ticks; it sorts before every entry.</summary>
-    private string SweptKey => _options.Prefix + "\0swept";
 
     /// <inheritdoc/>
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
@@ -128,45 +110,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     public void Remove(string key) =>
         _breaker.RunBriefly(RowOf(key), until => RemoveAsync(key, until), _patience, isWrite: true);
 
-    /// <summary>
-    /// Deletes all expired entries now. Only entries without a TTL need this: those that version 0.2.0 wrote, or that
-    /// are in a cluster of 0.1.0. While there are any, the cache sweeps every
-    /// <see cref="KvCacheOptions.SweepInterval"/>.
-    /// </summary>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The number of deleted entries.</returns>
-    public async Task<int> SweepAsync(CancellationToken cancellationToken = default) =>
-        (await SweepAllAsync(cancellationToken).ConfigureAwait(false)).Deleted;
-
-    /// <summary>Stops a running sweep and waits for it. The client stays open.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (Interlocked.Exchange(ref _isDisposed, 1) == 1)
-        {
-            return;
-        }
-
-        await _stop.CancelAsync().ConfigureAwait(false);
-        Task sweep;
-        lock (_sweepLock)
-        {
-            sweep = _sweep;
-        }
-
-        await sweep.ConfigureAwait(false);
-        _stop.Dispose();
-    }
-
-    /// <summary>Stops a running sweep without waiting for it. The client stays open.</summary>
-    public void Dispose()
-    {
-        if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
-        {
-            _stop.Cancel();
-        }
-    }
-
-    /// <summary>A key that is too long, is not valid text, or could be taken for the sweep's own is hashed.</summary>
+    /// <summary>A key that is too long, is not valid text, or could be taken for a hashed one is hashed.</summary>
     private string RowOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -183,7 +127,6 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     /// <summary>Reads an entry, and restarts its sliding expiration.</summary>
     private async Task<byte[]?> UseAsync(string row, CancellationToken token)
     {
-        MaybeSweep();
         ValueWithRevision? held = await _client.GetWithRevisionAsync(row, options: null, token).ConfigureAwait(false);
         if (held is not { } found || CacheEntry.Read(found.Value) is not { } entry)
         {
@@ -202,9 +145,8 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
             else if (entry.HasToBeRenewed(now))
             {
                 // Whoever wrote meanwhile has used it too.
-                await WriteAsync(
-                    entry.UsedAt(now), value, now,
-                    (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
+                entry = entry.UsedAt(now);
+                await _client.CompareAndPutAsync(row, revision, entry.Write(value), TtlOf(entry, now), token)
                     .ConfigureAwait(false);
             }
         }
@@ -218,12 +160,11 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
 
     private Task StoreAsync(string row, byte[] value, DistributedCacheEntryOptions options, CancellationToken token)
     {
-        MaybeSweep();
         long now = NowTicks();
         CacheEntry entry = NewEntry(options, now);
         return entry.IsOver(now)
             ? _client.DeleteAsync(row, token).AsTask()
-            : WriteAsync(entry, value, now, (bytes, ttl) => _client.PutAsync(row, bytes, ttl, token));
+            : _client.PutAsync(row, entry.Write(value), TtlOf(entry, now), token).AsTask();
     }
 
     private CacheEntry NewEntry(DistributedCacheEntryOptions options, long now)
@@ -236,95 +177,6 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         return new CacheEntry(absolute, Math.Min(sliding?.Ticks ?? 0, TicksMax), 0).UsedAt(now);
     }
 
-    private async Task WriteAsync<T>(
-        CacheEntry entry, byte[] value, long now, Func<byte[], PutOptions, ValueTask<T>> put)
-    {
-        byte[] bytes = entry.Write(value);
-        try
-        {
-            var ttl = TimeSpan.FromTicks(Math.Min(entry.EndsAtTicks - now, TicksMax));
-            await put(bytes, new PutOptions { TimeToLive = ttl }).ConfigureAwait(false);
-        }
-        catch (Exception noTtl)
-            when (noTtl is NotSupportedException or KvInvalidRequestException { Argument: "mutations" })
-        {
-            _wroteWithoutTtl = true;
-            await put(bytes, PutOptions.Default).ConfigureAwait(false);
-        }
-    }
-
-    private async Task<(int Deleted, bool IsNeededAgain)> SweepAllAsync(CancellationToken cancellationToken)
-    {
-        (int deleted, bool isNeededAgain) = (0, false);
-        await foreach (KeyValueEntry row in
-            _client.ScanPrefixAsync(_options.Prefix, cancellationToken).ConfigureAwait(false))
-        {
-            if (CacheEntry.Read(row.Value.Span) is not { } entry)
-            {
-                continue;
-            }
-
-            bool isDeleted = entry.IsOver(NowTicks()) && (await _client.CompareAndDeleteAsync(
-                row.Key, KvExpectation.Revision(row.Revision), cancellationToken).ConfigureAwait(false)).Applied;
-            deleted += isDeleted ? 1 : 0;
-            isNeededAgain |= !isDeleted && row.TimeToLive is null;
-        }
-
-        return (deleted, isNeededAgain);
-    }
-
-    /// <summary>Begins a sweep when one is due here and none has run elsewhere.</summary>
-    private void MaybeSweep()
-    {
-        long now = NowTicks();
-        lock (_sweepLock)
-        {
-            if (now < _sweepDueTicks || !_sweep.IsCompleted || Volatile.Read(ref _isDisposed) == 1)
-            {
-                return;
-            }
-
-            // The first one comes an interval after the start: many processes may be starting now.
-            bool isFirst = _sweepDueTicks == 0;
-            _sweepDueTicks = now + _options.SweepInterval.Ticks;
-            if (!isFirst)
-            {
-                _sweep = SweepInTurnAsync(now);
-            }
-        }
-    }
-
-    private async Task SweepInTurnAsync(long now)
-    {
-        try
-        {
-            bool isMine = false;
-            await _client.UpdateAsync(
-                SweptKey,
-                held =>
-                {
-                    isMine = held is { Length: sizeof(long) }
-                        ? BitConverter.ToInt64(held) + _options.SweepInterval.Ticks <= now
-                        : _wroteWithoutTtl || !NothingToSweep.SequenceEqual(held ?? []);
-                    return isMine ? BitConverter.GetBytes(now) : held;
-                },
-                _stop.Token).ConfigureAwait(false);
-            if (isMine)
-            {
-                _wroteWithoutTtl = false;
-                (int count, bool isNeededAgain) = await SweepAllAsync(_stop.Token).ConfigureAwait(false);
-                if (!isNeededAgain)
-                {
-                    await _client.PutAsync(SweptKey, NothingToSweep, _stop.Token).ConfigureAwait(false);
-                }
-
-                _log?.LogDebug("deleted {Count} expired entries below {Prefix}", count, _options.Prefix);
-            }
-        }
-        catch (Exception e) when (e is KvException or OperationCanceledException)
-        {
-            // The next one deletes what this one has left.
-            _log?.LogDebug("the sweep of {Prefix} ended early: {Reason}", _options.Prefix, e.Message);
-        }
-    }
+    private static PutOptions TtlOf(CacheEntry entry, long now) =>
+        new() { TimeToLive = TimeSpan.FromTicks(Math.Min(entry.EndsAtTicks - now, TicksMax)) };
 }

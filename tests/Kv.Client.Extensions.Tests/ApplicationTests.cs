@@ -150,10 +150,9 @@ public sealed class ApplicationTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("null")]
-    [InlineData("throws")]
+    [InlineData("is rejected")]
     [InlineData("ends")]
-    public async Task LockWaiter_Polls_WhenADoubleHasNoWatch(string watch)
+    public async Task LockWaiter_Polls_WhenItsWatchFails(string watch)
     {
         var client = new WithoutWatch(Kv, watch);
         KvLock first = await Kv.LockAsync("job", Ct);
@@ -191,12 +190,9 @@ public sealed class ApplicationTests : IAsyncDisposable
             KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default)
         {
             WatchCount++;
-            return watch switch
-            {
-                "null" => null!,
-                "ends" => AsyncEnumerable.Repeat(new KvChanges([new KvChange { Key = range.Start }]), 1),
-                _ => throw new NotImplementedException(),
-            };
+            return watch == "ends"
+                ? AsyncEnumerable.Repeat(new KvChanges([new KvChange { Key = range.Start }]), 1)
+                : throw new KvUnavailableException("the store has too many watches");
         }
     }
 }

@@ -13,16 +13,11 @@ public sealed class KvDistributedCacheTests : IAsyncDisposable
     private readonly MovedClock _clock = new();
     private readonly KvDistributedCache _cache;
 
-    public KvDistributedCacheTests() => _cache = new KvDistributedCache(
-        _fake.Client, new KvCacheOptions { SweepInterval = TimeSpan.FromMinutes(30) }, _clock);
+    public KvDistributedCacheTests() => _cache = new KvDistributedCache(_fake.Client, clock: _clock);
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        await _cache.DisposeAsync();
-        await _fake.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _fake.DisposeAsync();
 
     [Fact]
     public async Task Absolute_EndsOnTime_HoweverOftenItIsUsed()
@@ -72,25 +67,7 @@ public sealed class KvDistributedCacheTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task ExpiredEntries_ThatNobodyAsksFor_AreSwept()
-    {
-        var tenMinutes = new DistributedCacheEntryOptions { SlidingExpiration = TimeSpan.FromMinutes(10) };
-        await _cache.SetAsync("old", [1], tenMinutes, Ct);
-        _clock.Minutes = 31;
-        await _cache.SetAsync("new", [1], tenMinutes, Ct);
-
-        while (await _fake.Client.ExistsAsync("cache/old", Ct))
-        {
-            await Task.Delay(5, Ct);
-        }
-
-        Assert.Equal([1], await _cache.GetAsync("new", Ct));
-        _clock.Minutes = 60;
-        Assert.Equal(1, await _cache.SweepAsync(Ct));
-    }
-
-    [Fact]
-    public async Task EntriesOf020_WithoutATtl_AreReadAndSwept_ThenSweepsStop()
+    public async Task EntriesOf020_WithoutATtl_AreRead_AndDeletedByAReadAfterTheirEnd()
     {
         // Version, absolute end, sliding time and end, in ticks; then the value.
         byte[] end = BitConverter.GetBytes(_clock.GetUtcNow().AddMinutes(10).UtcTicks);
@@ -100,8 +77,7 @@ public sealed class KvDistributedCacheTests : IAsyncDisposable
         _clock.Minutes = 31;
         await _cache.SetAsync("new", [1], new(), Ct);
 
-        await Wait.UntilAsync(
-            async () => await _fake.Client.GetAsync("cache/\0swept", Ct) is [1] ? null : "sweeps go on");
+        Assert.Null(await _cache.GetAsync("old", Ct));
         Assert.False(await _fake.Client.ExistsAsync("cache/old", Ct));
         Assert.NotNull((await _fake.Client.GetWithRevisionAsync("cache/new", Ct))?.TimeToLive);
     }

@@ -213,7 +213,7 @@ public sealed class ClockOrderTests
         {
             if (targetMethod!.Name == nameof(IKvClient.ScanAsync))
             {
-                throw new NotSupportedException();
+                throw new KvAccessDeniedException("the grant covers only the lock's key");
             }
 
             Clock.Seconds += ResponseSeconds.TryDequeue(out long seconds) ? seconds : 0;

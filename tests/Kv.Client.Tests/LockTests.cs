@@ -156,7 +156,7 @@ public sealed class LockTests
         {
             if (targetMethod!.Name is nameof(IKvClient.ScanAsync) or nameof(IKvClient.WatchAsync))
             {
-                throw new NotSupportedException();
+                throw new KvAccessDeniedException("the grant covers only the lock's key");
             }
 
             string key = Encoding.UTF8.GetString(((KvBytes)args![0]!).Span);

@@ -19,7 +19,7 @@ internal sealed class KeyRingWatch(KeyRingRepository repository, ReloadableKeyRi
             await work.RetryAsync(() =>
                 WatchAsync(work, stoppingToken), IsRetried, stoppingToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is KvException or NotSupportedException or InvalidOperationException)
+        catch (Exception e) when (e is KvException or InvalidOperationException)
         {
             // The cause is logged, and the application goes on with the daily reload.
         }

@@ -140,8 +140,7 @@ public sealed partial class KvAdmin : IAsyncDisposable
         CallAsync(AdminMethods.RegionShow, new RegionShowRequest { RegionId = regionId }, cancellationToken);
 
     /// <summary>
-    /// Raises a region's revision, so that a restored cluster repeats no revision that a client remembers. Requires
-    /// protocol 6 on every store.
+    /// Raises a region's revision, so that a restored cluster repeats no revision that a client remembers.
     /// </summary>
     /// <param name="regionId">The region's id.</param>
     /// <param name="revision">The minimum revision, at most 2^63. Later writes get higher ones.</param>
@@ -223,7 +222,7 @@ public sealed partial class KvAdmin : IAsyncDisposable
         _calls.CallAsync(AdminMethods.MergeRegions, request, AdminRoute.Once, cancellationToken);
 
     /// <summary>
-    /// Lists the replicas of the seed store itself, without placement; for <see cref="UnsafeRecovery"/>.
+    /// Lists the replicas of the seed store itself, without placement; for <c>kvctl unsafe recover</c>.
     /// </summary>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The store's replicas.</returns>
@@ -232,8 +231,8 @@ public sealed partial class KvAdmin : IAsyncDisposable
         _calls.CallAsync(AdminMethods.UnsafeSurvey, new UnsafeSurveyRequest(), AdminRoute.Seeds, cancellationToken);
 
     /// <summary>
-    /// Makes the seed store's replica the only voter of its region. Use <see cref="UnsafeRecovery"/> instead of calling
-    /// this directly. A repeated call is rejected, since the region then has a leader.
+    /// Makes the seed store's replica the only voter of its region. Use <c>kvctl unsafe recover</c> instead of
+    /// calling this directly. A repeated call is rejected, since the region then has a leader.
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>

@@ -8,7 +8,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Admin;
 
 /// <summary>Plans and runs the recovery of regions that have permanently lost their quorum. It may lose data.</summary>
-public sealed class UnsafeRecovery
+internal sealed class UnsafeRecovery
 {
     private readonly Func<string, KvAdmin> _open;
 

@@ -8,7 +8,7 @@ namespace Kv.Client.Admin;
 /// <summary>The plan of an unsafe recovery.</summary>
 /// <param name="Steps">The regions to recover, the system region first.</param>
 /// <param name="Holes">The ranges of internal keys that have no replica left.</param>
-public sealed record UnsafeRecoveryPlan(
+internal sealed record UnsafeRecoveryPlan(
     IReadOnlyList<UnsafeRecoveryStep> Steps,
     IReadOnlyList<(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)> Holes)
 {

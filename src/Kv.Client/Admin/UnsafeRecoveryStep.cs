@@ -9,7 +9,7 @@ namespace Kv.Client.Admin;
 /// <param name="LastIndex">The last entry in the replica's log; later entries are lost.</param>
 /// <param name="LostVoters">The number of voters that are corrupt or on lost stores.</param>
 /// <param name="Voters">The number of voters that the region had.</param>
-public sealed record UnsafeRecoveryStep(
+internal sealed record UnsafeRecoveryStep(
     ulong RegionId, ulong StoreId, string StoreAddress, ReadOnlyMemory<byte> StartKey, ReadOnlyMemory<byte> EndKey,
     ulong LastIndex, int LostVoters, int Voters)
 {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Client.Core;
 
 // What other threads say: operations, cancellations, and what became of messages.
-public sealed partial class ClientPump
+internal sealed partial class ClientPump
 {
     private enum MailKind
     {

@@ -3,7 +3,7 @@ using Kv.Base;
 namespace Kv.Client.Core;
 
 // Which store a call is queued for, and what follows when its attempt times out.
-public sealed partial class ClientPump
+internal sealed partial class ClientPump
 {
     /// <summary>
     /// Puts the call in the queue of a store; it is sent when the store's window allows. A store that did not answer

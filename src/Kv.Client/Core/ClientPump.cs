@@ -2,7 +2,6 @@
 // it; other threads only post mail. Inside there is no thread, no await, no timer and no clock but the seam.
 // Invariants: an operation completes exactly once; a call is in at most one list; what is under way to a store is
 // within its window.
-using System.ComponentModel;
 using Kv.Base;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
@@ -14,8 +13,7 @@ namespace Kv.Client.Core;
 /// The deciding part of the client. In production a thread-pool driver turns it, in the simulator a seeded loop does.
 /// Submit and the sink methods are safe from any thread; everything else belongs to the driver.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class ClientPump : Pump, IClientTransportSink
+internal sealed partial class ClientPump : Pump, IClientTransportSink
 {
     private readonly KvClientOptions _options;
     private readonly DeterministicRandom _random;

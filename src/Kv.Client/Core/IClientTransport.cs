@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -8,8 +7,7 @@ namespace Kv.Client.Core;
 /// seeded queue.
 /// What happens to a message is told to the <see cref="IClientTransportSink"/> given to the transport when it was made.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IClientTransport
+internal interface IClientTransport
 {
     /// <summary>
     /// Hands over a message for the store at <paramref name="address"/> (host:port). Never waits and never throws;

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
 /// <summary>Where a transport reports. Safe from any thread; hands over and returns at once.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IClientTransportSink
+internal interface IClientTransportSink
 {
     /// <summary>
     /// Responses have come from <paramref name="address"/>. Unknown or repeated ids are ignored. An empty message

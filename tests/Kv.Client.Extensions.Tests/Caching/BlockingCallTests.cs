@@ -21,7 +21,7 @@ public sealed class BlockingCallTests
         const int Callers = 40;
         var clock = new FakeTimeProvider();
         await using var fake = new KvFake(options => options.Clock = clock) { IsSilent = true };
-        await using var cache = new KvDistributedCache(fake.Client);
+        var cache = new KvDistributedCache(fake.Client);
         int before = PoolMinimum;
 
         Task[] calls = [.. Enumerable.Range(0, Callers).Select(_ => Task.Run(() => cache.Get("k")))];
@@ -38,7 +38,7 @@ public sealed class BlockingCallTests
     public async Task StarvedPool_IsNoOutage(bool isBlocking)
     {
         await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMinutes(2));
-        await using var cache = new KvDistributedCache(fake.Client, new() { FailFastAfter = TimeSpan.FromSeconds(1) });
+        var cache = new KvDistributedCache(fake.Client, new() { FailFastAfter = TimeSpan.FromSeconds(1) });
         await cache.SetAsync("k", [1], new());
 
         byte[]? value = await Task.Factory.StartNew(ReadWhileStarved, TaskCreationOptions.LongRunning).Unwrap();
@@ -83,7 +83,7 @@ public sealed class BlockingCallTests
             options.OperationTimeout = TimeSpan.FromMinutes(1);
             options.AttemptTimeout = TimeSpan.FromMinutes(1);
         });
-        await using var cache = new KvDistributedCache(fake.Client);
+        var cache = new KvDistributedCache(fake.Client);
         await cache.SetAsync("k", [1], new());
 
         byte[]?[] values = await Task.WhenAll(Enumerable.Range(0, 3_000).Select(_ => Task.Run(() =>

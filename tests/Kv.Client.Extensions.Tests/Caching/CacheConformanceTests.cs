@@ -25,11 +25,7 @@ public sealed class CacheConformanceTests : IAsyncDisposable
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        await _ours.DisposeAsync();
-        await _fake.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _fake.DisposeAsync();
 
     [Theory]
     [InlineData(10, null, null, "9 18 27", "37")]

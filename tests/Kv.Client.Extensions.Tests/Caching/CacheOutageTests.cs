@@ -26,11 +26,7 @@ public sealed class CacheOutageTests : IAsyncDisposable
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        await _cache.DisposeAsync();
-        await _fake.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _fake.DisposeAsync();
 
     [Fact]
     public async Task AfterAReadWithoutAResponse_CallsFailAtOnce_UntilTheClusterIsBack()
@@ -67,7 +63,7 @@ public sealed class CacheOutageTests : IAsyncDisposable
                 options.OperationTimeout = TimeSpan.FromSeconds(timeout);
             }
         });
-        await using var cache = new KvDistributedCache(fake.Client);
+        var cache = new KvDistributedCache(fake.Client);
         await cache.SetAsync("k", [1], new(), Ct);
         fake.IsSilent = true;
 
@@ -107,8 +103,8 @@ public sealed class CacheOutageTests : IAsyncDisposable
         var clock = new ClockWithoutTimers(_clock);
         await using var fake = NewFake(clock);
         fake.IsSilent = true;
-        using var reader = new KvDistributedCache(fake.Client, Quick);
-        using var writer = new KvDistributedCache(fake.Client, Quick);
+        var reader = new KvDistributedCache(fake.Client, Quick);
+        var writer = new KvDistributedCache(fake.Client, Quick);
 
         await _clock.PassUntilAsync(Task.WhenAll(
             Task.Run(() => Assert.Throws<KvTimeoutException>(() => reader.Get("k")), Ct),

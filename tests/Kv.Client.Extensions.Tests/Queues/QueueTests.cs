@@ -228,6 +228,21 @@ public sealed class QueueTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Completion_ThatReturnsAValueTask_CommitsItsLastWrite()
+    {
+        await _queue.EnqueueAsync("job");
+        Start(HangAsync);
+        KvJob job = (await StartedAsync()).Job;
+
+        await job.CompleteAsync(WriteAfterAReadAsync);
+
+        Assert.Equal("done", await _fake.Client.GetTextAsync("k"));
+
+        static async ValueTask WriteAfterAReadAsync(KvTransaction tx) =>
+            tx.Put("k", await tx.GetTextAsync("k") ?? "done");
+    }
+
+    [Fact]
     public async Task ClaimInDoubt_CostsNoAttempt()
     {
         _kv.LosesNextResponse = true;

@@ -31,7 +31,7 @@ public sealed class LineClient : IClientTransport
             e => throw new InvalidOperationException("client", e));
     }
 
-    public ClientPump Pump { get; }
+    internal ClientPump Pump { get; }
 
     public long CarriedBytes => _up.CarriedBytes + _down.CarriedBytes;
 

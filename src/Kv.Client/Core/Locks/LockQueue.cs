@@ -10,10 +10,10 @@ namespace Kv.Client.Core;
 /// <param name="onResponse">Called while the caller waits and the cluster responds.</param>
 internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options, Action? onResponse)
 {
-    /// <summary>A test double may reject every put. The caller then waits without a ticket.</summary>
+    /// <summary>After so many lost tickets, the caller waits without one.</summary>
     private const int JoinAttemptsMax = 10;
 
-    /// <summary>Between two reads, where there is no watch.</summary>
+    /// <summary>Between two reads, if the watch was rejected.</summary>
     private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
 
     private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(100);
@@ -43,18 +43,14 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         };
         try
         {
-            IAsyncEnumerable<KeyValueEntry> rows = client.ScanAsync(last, cancellationToken)
-                ?? throw new NotSupportedException();
-            byte[]? key = await rows.FindAsync(static row => row.Key.ToArray(), cancellationToken)
-                .ConfigureAwait(false);
+            byte[]? key = await client.ScanAsync(last, cancellationToken)
+                .FindAsync(static row => row.Key.ToArray(), cancellationToken).ConfigureAwait(false);
             _found = LockProtocol.NumberOf(key, Encoding.UTF8.GetByteCount(name));
             return key;
         }
-        catch (Exception e) when (
-            e is KvInvalidRequestException or KvAccessDeniedException
-                or NotSupportedException or NotImplementedException)
+        catch (KvException e) when (e is KvInvalidRequestException or KvAccessDeniedException)
         {
-            // The name or the grant leaves no room for tickets, or the client is a test double that cannot scan.
+            // The name or the grant leaves no room for tickets.
             _hasNoTickets = true;
             return null;
         }
@@ -122,17 +118,14 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            // The watch of a test double may be null, or end.
-            bool isDeleted = client.WatchAsync(KvRange.Key(key), options: null, ending.Token) is { } batches
-                && await batches
-                    .FindAsync(static one => one is [.., { Kind: not KvChangeKind.Put }] ? one : null, ending.Token)
-                    .ConfigureAwait(false) is not null;
-            _polls = !isDeleted;
-            return isDeleted;
+            _polls = await client.WatchAsync(KvRange.Key(key), options: null, ending.Token)
+                .FindAsync(static one => one is [.., { Kind: not KvChangeKind.Put }] ? one : null, ending.Token)
+                .ConfigureAwait(false) is null;
+            return !_polls;
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is KvException or OperationCanceledException)
         {
-            // A strict mock throws an exception of its own. The read that follows reports a real failure.
+            // A store limits its watches. The read that follows reports any other failure.
             cancellationToken.ThrowIfCancellationRequested();
             _polls = e is not OperationCanceledException;
             return false;

@@ -1,6 +1,5 @@
 // Owns one operation from submission to its single completion. Fields below the line "pump" are touched by the pump
 // alone; what a caller may read (results, Error) is written before IsCompleted becomes true.
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Threading.Tasks.Sources;
 using Kv.Base;
@@ -13,8 +12,7 @@ namespace Kv.Client.Core;
 /// On completion <see cref="Completed"/> is called on the pump's turn; or one caller awaits
 /// <see cref="WhenCompletedAsync"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class ClientOperation : IValueTaskSource
+internal abstract class ClientOperation : IValueTaskSource
 {
     private ManualResetValueTaskSourceCore<bool> _source = new() { RunContinuationsAsynchronously = true };
     private volatile bool _isCompleted;

@@ -1,7 +1,6 @@
 // Owns the deletion of one slice of a range: what of it lies in the region of its first key. Invariants: the pieces
 // cover the slice exactly once; a slice that was sent once is only ever cut, and its pieces keep its identity (Once
 // law).
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
@@ -13,8 +12,7 @@ namespace Kv.Client.Core;
 /// Deletes the keys of a range inside one region, together and at most once. When it completes, what is left of the
 /// range begins at <see cref="RestStart"/>, unless <see cref="Finished"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DeleteRangeOperation : RegionOperation
+internal sealed class DeleteRangeOperation : RegionOperation
 {
     private readonly ByteString _start;
     private readonly ByteString _end;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -6,8 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>Reads one key.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GetOperation : RegionOperation
+internal sealed class GetOperation : RegionOperation
 {
     private readonly ByteString _key;
     private readonly ReadMode _mode;

@@ -1,6 +1,5 @@
 // Owns one multi-get: its keys in their order, cut into calls of one region each. Invariant: every key is in exactly
 // one call that is not settled, or has its result, or belongs to a call that failed.
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
@@ -12,8 +11,7 @@ namespace Kv.Client.Core;
 /// Reads many keys, the regions' shares at the same time. Keys of one region that fit into one answer come from one
 /// view; there is no view over all.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MultiGetOperation : RegionOperation
+internal sealed class MultiGetOperation : RegionOperation
 {
     /// <summary>Keys of one call; more of one region are asked for beside it.</summary>
     private const int CallKeysMax = 1024;

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
 /// <summary>An operation on keys: done by the leaders of the regions that hold them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class RegionOperation : ClientOperation
+internal abstract class RegionOperation : ClientOperation
 {
     private protected RegionOperation()
     {

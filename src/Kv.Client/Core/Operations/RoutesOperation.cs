@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -6,8 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>Asks placement where regions and stores are. What it answers also feeds the client's own cache.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RoutesOperation : ClientOperation, IRoutesAsker
+internal sealed class RoutesOperation : ClientOperation, IRoutesAsker
 {
     private PlacementCall? _call;
 

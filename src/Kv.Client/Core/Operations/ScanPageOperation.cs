@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -10,8 +9,7 @@ namespace Kv.Client.Core;
 /// <see cref="End"/>), unless <see cref="Finished"/>; the next page goes on with that and with fresh routes, so that it
 /// does not matter what regions do in between.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScanPageOperation : RegionOperation
+internal sealed class ScanPageOperation : RegionOperation
 {
     // With every key at most this long, these bytes make a key above all others that can be asked for.
     private const int KeyBytesCeiling = Limits.KeyBytesCeiling;

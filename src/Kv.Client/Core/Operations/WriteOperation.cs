@@ -1,6 +1,5 @@
 // Owns one write from the caller: its mutations in order of keys, cut into calls of one region each. Invariants: calls
 // cover the mutations exactly once; a call that was sent once is only ever cut, never joined with another (Once law).
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
@@ -9,8 +8,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>Mutations of keys, each region's share taking effect together and at most once.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteOperation : RegionOperation
+internal sealed class WriteOperation : RegionOperation
 {
     private const int MutationOverheadBytes = 16;
 

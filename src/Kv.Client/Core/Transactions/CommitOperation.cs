@@ -1,6 +1,5 @@
 // Owns the commit of one transaction: what each response means for the attempt, and further attempts, until one has
 // taken effect or a condition does not hold (Verdict law). CommitPaths chooses the path of each.
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -8,8 +7,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>Conditions and writes of any keys that take effect together or not at all.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommitOperation : RegionOperation
+internal sealed class CommitOperation : RegionOperation
 {
     /// <summary>Most keys of a transaction.</summary>
     public const int KeysMax = 1_000;

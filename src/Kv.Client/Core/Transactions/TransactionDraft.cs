@@ -1,6 +1,5 @@
 // Owns what a transaction has read and wants to write, until it is committed. Invariant: what counts of a key is its
 // first read; a later one that tells something else dooms the transaction.
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol.V1;
@@ -10,8 +9,7 @@ namespace Kv.Client.Core;
 /// <summary>
 /// Collects reads and writes, and makes of them what commits them. Not safe for several threads at once.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransactionDraft
+internal sealed class TransactionDraft
 {
     private readonly Dictionary<ByteString, ulong> _reads = [];
     private readonly List<Mutation> _writes = [];

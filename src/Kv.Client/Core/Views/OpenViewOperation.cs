@@ -3,7 +3,6 @@
 // when the last one has answered, each opens its region if nothing was written since. With witnesses or older stores,
 // the leaders open first, and confirm when the last one has. Whatever is not as it should be makes the attempt void: it
 // is closed and another one begins after a wait.
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
@@ -12,8 +11,7 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>Opens regions as they are at one moment.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OpenViewOperation : RegionOperation
+internal sealed class OpenViewOperation : RegionOperation
 {
     /// <summary>A request of a few numbers.</summary>
     private const int RequestBytes = 64;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -8,8 +7,7 @@ namespace Kv.Client.Core;
 /// Tells stores that a view is still needed, or not any more. Each is told once: who does not hear it lets go of the
 /// view by itself.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TellViewOperation : ClientOperation
+internal sealed class TellViewOperation : ClientOperation
 {
     private readonly ulong _viewId;
     private readonly IReadOnlyList<ulong> _storeIds;

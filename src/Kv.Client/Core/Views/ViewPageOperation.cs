@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -9,8 +8,7 @@ namespace Kv.Client.Core;
 /// Reads one page of one region of a view, from whichever store still has it. When it completes, what is left of the
 /// region begins at <see cref="NextKey"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ViewPageOperation : ClientOperation
+internal sealed class ViewPageOperation : ClientOperation
 {
     private StoreCall? _call;
     private WaitCall? _wait;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -7,8 +6,7 @@ namespace Kv.Client.Core;
 /// What a view has of one region: where it is kept, and which transactions belong to it. The stores stay those that had
 /// the region when it was opened, whatever becomes of it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ViewPart
+internal sealed class ViewPart
 {
     internal ViewPart(
         ulong viewId, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, ViewStepResult opened, ulong[] storeIds)
