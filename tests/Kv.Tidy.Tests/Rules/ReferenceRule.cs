@@ -24,12 +24,14 @@ public static class ReferenceRule
         ["Kv.Client.Admin"] = ["Kv.Client"],
         ["Kv.Client.AspNetCore"] = ["Kv.Client"],
         ["Kv.Client.Extensions"] = ["Kv.Client"],
+        ["Kv.Client.Health"] = ["Kv.Client"],
         ["Kv.Client.Testing"] = ["Kv.Client", "Kv.Server"],
         ["Kv.Embedded"] = ["Kv.Client"],
         ["Kv.Orleans"] = ["Kv.Client"],
         ["Kv.Recovery"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine"],
-        ["Kv.Ctl"] = ["Kv.Recovery", "Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
-        ["Kv.Server"] = ["Kv.Store", "Kv.Placement", "Kv.Engine", "Kv.Protocol", "Kv.Rpc", "Kv.Client"],
+        ["Kv.Ctl"] = ["Kv.Recovery", "Kv.Client", "Kv.Client.Health", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
+        ["Kv.Server"] =
+            ["Kv.Store", "Kv.Placement", "Kv.Engine", "Kv.Protocol", "Kv.Rpc", "Kv.Client", "Kv.Client.Health"],
     };
 
     public static IEnumerable<Finding> Check(SourceFile project)
