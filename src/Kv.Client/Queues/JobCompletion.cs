@@ -20,7 +20,7 @@ internal sealed class JobCompletion(IKvClient client, JobClaim claim, Background
         {
             try
             {
-                Task commit = await caller.CallAsync(Commit, cancellationToken).ConfigureAwait(false);
+                Task commit = await caller.CallAsync(CommitAsync, cancellationToken).ConfigureAwait(false);
                 await commit.ConfigureAwait(false);
                 writes.Report(cause: null);
                 return;
@@ -43,7 +43,7 @@ internal sealed class JobCompletion(IKvClient client, JobClaim claim, Background
             }
         }
 
-        Task Commit() => claim.CommitAsync(work, cancellationToken);
+        Task CommitAsync() => claim.CommitAsync(work, cancellationToken);
     }
 
     private async Task<bool> MayRetryAsync(KvException cause, CancellationToken cancellationToken)
