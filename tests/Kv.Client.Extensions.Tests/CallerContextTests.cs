@@ -98,12 +98,13 @@ public sealed class CallerContextTests
     }
 
     [Fact]
-    public async Task Leader_ThatCannotContinue_TimesOut_AndHasLostItsLockWhenItDoes()
+    public async Task Leader_ThatCannotContinue_TimesOut_AndKeepsItsLockUntilItEnds()
     {
         await using KvFake fake = Impatient();
         using var context = new OneThread { IsPrompt = true };
         var (leads, mayEnd) = (new TaskCompletionSource(), new TaskCompletionSource());
-        (Thread?, bool, bool) late = default;
+        var mayCleanUp = new TaskCompletionSource();
+        (Thread?, bool) late = default;
         Task election = context.RunAsync(() => fake.Client.LeadAsync("election", LeadAsync, Token));
         await leads.Task;
         context.IsPrompt = false;
@@ -111,14 +112,36 @@ public sealed class CallerContextTests
         await AssertStuckAsync(context.BlockAsync(() => Task.WhenAll(election, Task.Run(mayEnd.SetResult, Token))));
 
         await context.DrainAsync();
-        Assert.Equal((context.Thread, true, true), late);
-        Assert.Null(await fake.Client.LockOwnerAsync("election", Token));
+        Assert.Equal((context.Thread, true), late);
+        Assert.NotNull(await fake.Client.LockOwnerAsync("election", Token));
+        mayCleanUp.SetResult();
+        await Wait.UntilAsync(() => fake.Client.LockOwnerAsync("election", Token).AsTask());
 
         async Task LeadAsync(KvLock held, CancellationToken lost)
         {
             leads.SetResult();
             await mayEnd.Task;
-            late = (Thread.CurrentThread, lost.IsCancellationRequested, held.Lost.IsCancellationRequested);
+            late = (Thread.CurrentThread, lost.IsCancellationRequested);
+            await mayCleanUp.Task;
+        }
+    }
+
+    [Fact]
+    public async Task Leader_WhoseContextHasShutDown_LetsItsLockExpire()
+    {
+        await using KvFake fake = Patient();
+        using var context = new OneThread();
+        var options = new KvLockOptions { TimeToLive = TimeSpan.FromSeconds(3) };
+
+        await Assert.ThrowsAsync<KvException>(
+            () => context.RunAsync(() => fake.Client.LeadAsync("election", options, LeadAsync, Token)));
+
+        await fake.Client.LeadAsync("election", static (_, _) => Task.CompletedTask, Token);
+
+        async Task LeadAsync(KvLock held, CancellationToken lost)
+        {
+            context.Dispose();
+            await Task.Yield();
         }
     }
 

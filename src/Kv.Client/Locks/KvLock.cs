@@ -116,12 +116,10 @@ public sealed class KvLock : IAsyncDisposable
     /// Releases the lock. An unreachable cluster is not an error: this method waits while the lock is held, and the
     /// client then keeps trying in the background.
     /// </summary>
-    public ValueTask DisposeAsync() => ReleaseAsync(isHolderRunning: false);
+    public ValueTask DisposeAsync() => ReleaseAfterAsync(Task.CompletedTask);
 
-    /// <summary>
-    /// A holder that may still run learns of the release by <see cref="Lost"/>, before any successor.
-    /// </summary>
-    internal async ValueTask ReleaseAsync(bool isHolderRunning)
+    /// <summary>Stops renewing, and releases the lock when the holder has ended. Otherwise it expires.</summary>
+    internal async ValueTask ReleaseAfterAsync(Task holder)
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 1)
         {
@@ -130,15 +128,10 @@ public sealed class KvLock : IAsyncDisposable
 
         Task leaving = LeaveQueueAsync();
         await StopRenewingAsync().ConfigureAwait(false);
+        await holder.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         TimeSpan left = Left;
         bool isGone = _isGone && !_hasLeftSite;
-        bool mayBeHeld = (_hasLeftSite || !Lost.IsCancellationRequested) && left > TimeSpan.Zero;
-        if (isHolderRunning)
-        {
-            await _lost.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        if (mayBeHeld)
+        if ((_hasLeftSite || !Lost.IsCancellationRequested) && left > TimeSpan.Zero)
         {
             _lost.CancelAfter(_hasLeftSite ? TimeSpan.Zero : Timeout.InfiniteTimeSpan);
             using var late = new CancellationTokenSource(left, _clock);

@@ -123,9 +123,11 @@ public static class KvLocks
             await using (leadership.ConfigureAwait(false))
             {
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
+                Task<bool>? leading = null;
                 try
                 {
-                    bool hasLed = await caller.RunAsync(() => TryLeadAsync(leadership, ending.Token), cancellationToken)
+                    bool hasLed = await caller
+                        .RunAsync(() => leading = TryLeadAsync(leadership, ending.Token), cancellationToken)
                         .ConfigureAwait(false);
                     if (hasLed && !leadership.IsLost)
                     {
@@ -137,9 +139,11 @@ public static class KvLocks
                 {
                     // The next turn follows.
                 }
-                catch (KvException cause) when (cause.IsContextStuck)
+                catch (KvException cause) when (cause.IsContextStuck && leading is { IsCompleted: false })
                 {
-                    await leadership.ReleaseAsync(isHolderRunning: true).ConfigureAwait(false);
+                    // The function may still work, so no successor may start yet.
+                    await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    _ = leadership.ReleaseAfterAsync(leading).AsTask();
                     throw;
                 }
                 catch (KvException cause) when (cause is KvLockLostException || BackgroundWork.IsOutage(cause))
