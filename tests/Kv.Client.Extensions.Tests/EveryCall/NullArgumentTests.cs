@@ -92,6 +92,7 @@ public sealed class NullArgumentTests : IDisposable
             () => kv.DeleteRangeAsync(NoText, NoBytes),
             () => kv.DeleteRangeAsync(new KvRange(NoText, NoText)),
             () => kv.DeleteRangeAsync(new KvRange("", NoBytes)),
+            () => new Rebuilding(kv).DeleteRangeAsync(NoText, NoText),
             () => kv.DeleteRangeAsync(nulls),
             () => kv.DeleteRangeAsync(nulls.Start, nulls.End),
             () => kv.DeleteRangeAsync(scan.Start, scan.End),
@@ -154,5 +155,12 @@ public sealed class NullArgumentTests : IDisposable
         IKvClient kv = prefix == "" ? _fake.Client : _fake.Client.WithPrefix(prefix);
         await kv.BatchAsync(new WriteBatch().Put("a", "1").Put("m", "1").Put("z", "1"));
         return kv;
+    }
+
+    private sealed class Rebuilding(IKvClient inner) : DelegatingKvClient(inner)
+    {
+        public override ValueTask<DeleteRangeResult> DeleteRangeAsync(
+            KvRange range, CancellationToken cancellationToken = default) =>
+            Inner.DeleteRangeAsync(new KvRange(range.Start.Memory, range.End.Memory), cancellationToken);
     }
 }
