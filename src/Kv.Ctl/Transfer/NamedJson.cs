@@ -16,10 +16,21 @@ internal static class NamedJson
         row = default;
         string? key = null;
         string? value = null;
+        string? keyEncoding = null;
+        string? valueEncoding = null;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             string name = reader.GetString()!;
             reader.Read();
+            if (name is "key" + RowJson.EncodingSuffix or "value" + RowJson.EncodingSuffix
+                && reader.TokenType == JsonTokenType.String)
+            {
+                // In an export, only these tell text from bytes.
+                string field = name[..^RowJson.EncodingSuffix.Length];
+                keyEncoding = fields.IsKey(field) ? reader.GetString() : keyEncoding;
+                valueEncoding = fields.IsValue(field) ? reader.GetString() : valueEncoding;
+            }
+
             if (!fields.IsKey(name) && !fields.IsValue(name))
             {
                 reader.Skip();
@@ -48,7 +59,7 @@ internal static class NamedJson
             return $"\"{(key is null ? fields.Key : fields.Value)}\" is missing";
         }
 
-        row = new RowText(new(key, Encoding: null), new(value, Encoding: null));
+        row = new RowText(new(key, keyEncoding), new(value, valueEncoding));
         return null;
     }
 

@@ -39,6 +39,19 @@ public sealed class ImportFieldTests
     }
 
     [Theory]
+    [InlineData("text")]
+    [InlineData("kvctl")]
+    public async Task NamedFields_KeepTheEncodingsThatAnExportNames(string notation)
+    {
+        const string Text = """
+            {"key":"0x61","key_encoding":"text","value":"0x62","value_encoding":"hex","expires":"2001-01-01T00:00:00Z"}
+            """;
+
+        Assert.Equal(0, (await ImportAsync(Text, "--key-field", "key", "--notation", notation)).ExitCode);
+        Assert.Equal(["0x61=b"], Rows());
+    }
+
+    [Theory]
     [InlineData("""{"sku":"a"}""", "\"price\" is missing")]
     [InlineData("""{"sku":"a","price":null}""", "\"price\" is null")]
     [InlineData("""{"sku":"a","Sku":"b","price":1}""", "\"Sku\" twice")]
