@@ -176,7 +176,11 @@ internal sealed class ViewDoor(
                 return;
             }
 
-            var prepared = new ViewStepResult { Region = region.Descriptor.ToUserMessage(), AcceptsPause = true };
+            var prepared = new ViewStepResult
+            {
+                Region = region.Descriptor.ToUserMessage(),
+                AcceptsPause = !Buggify.At("store.view.noPause"),
+            };
             sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, View = prepared });
         };
         return raft.TryPostRead(read) ? null : Errors.Busy("too many requests wait", 50);
