@@ -49,13 +49,10 @@ class Load:
         return []
 
     def _fill(self, keys: list[bytes]) -> None:
-        """Releases before 0.6.0 have no batches."""
-
-        def put_all(tx: kvstore.Transaction) -> None:
-            for key in keys:
-                tx.put(key, key + self._filler)
-
-        self._blocking.transact(put_all)
+        batch = kvstore.WriteBatch()
+        for key in keys:
+            batch.put(key, key + self._filler)
+        self._blocking.batch(batch)
 
     async def _call(self, kind: str) -> None:
         if self._via == "threads":

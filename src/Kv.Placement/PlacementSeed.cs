@@ -15,4 +15,4 @@ namespace Kv.Placement;
 /// <param name="ProtocolVersion">In force from the start.</param>
 public sealed record PlacementSeed(
     ClusterId Cluster, IReadOnlyList<StoreInfo> Founders, ulong NextId, ulong LeaseMs, ulong LeaseDriftMs,
-    uint ProtocolVersion = 0);
+    uint ProtocolVersion = Protocol.ProtocolVersion.Oldest);

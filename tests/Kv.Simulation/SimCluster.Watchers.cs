@@ -1,4 +1,3 @@
-using Kv.Protocol;
 using Kv.Simulation.Checks;
 using Kv.Simulation.Workload;
 

@@ -2,7 +2,6 @@
 // damaged or refused. Without faults a message takes half a millisecond or so.
 using Google.Protobuf;
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Simulation.Checks;

@@ -7,7 +7,6 @@ using Kv.Ctl.Output;
 using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
-using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Access;
 

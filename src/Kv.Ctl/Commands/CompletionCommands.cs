@@ -2,7 +2,6 @@ using System.CommandLine;
 using Kv.Client.Admin;
 using Kv.Ctl.Completion;
 using Kv.Ctl.Data;
-using Kv.Recovery.Data;
 using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;

@@ -5,7 +5,6 @@ using Kv.Client.Hosting;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
-using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

@@ -2,7 +2,6 @@
 // becomes writable only after the phase Promoted, and the primary again only before it (Switchover law).
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Recovery.Text;
 

@@ -2,7 +2,6 @@
 // apart in the opposite one.
 using Kv.Base;
 using Kv.Engine.Log;
-using Kv.Engine.RocksDb;
 using Kv.Os;
 using Kv.Placement.Driver;
 using Kv.Protocol.Placement.V1;

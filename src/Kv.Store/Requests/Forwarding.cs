@@ -3,7 +3,6 @@
 // once, so an error that says "not applied" is true; a request without a response counts as possibly applied (Once
 // law). Used inside the raft loop.
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 

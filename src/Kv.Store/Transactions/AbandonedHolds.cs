@@ -53,7 +53,7 @@ internal sealed class AbandonedHolds(TimeProvider clock, RegionTable regions, Ac
         {
             foreach (Hold hold in marks.Holds.Concat(marks.Ranges))
             {
-                // Views and the clients of earlier releases cannot end a staged transaction, and wait for it.
+                // Views cannot end a staged transaction, and wait for it.
                 long lateMs = hold.Staged is null ? LateMs : Math.Clamp(hold.PatienceMs, LookMs, LateMs);
                 Look(region.Id, hold.Transaction, key, hold.Anchor, now, lateMs, seen);
             }

@@ -216,7 +216,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             string value = $"{count}";
             await client.TransactAsync(Write, cancellationToken: Token);
             Assert.Equal(value, await client.GetTextAsync("0count", Token));
-            Assert.Equal(value, (await client.ScanPrefixAsync("zcount").SingleAsync(Token)).ValueText);
+            Assert.Equal(value, (await client.ScanPrefixAsync("zcount", Token).SingleAsync(Token)).ValueText);
             await Task.Delay(20, Token);
 
             void Write(KvTransaction transaction)

@@ -3,7 +3,6 @@ using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Protocol.V1;
-using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Commands;
 

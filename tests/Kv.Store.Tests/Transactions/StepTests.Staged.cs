@@ -1,4 +1,3 @@
-using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Store.Tests.Requests;

@@ -1,7 +1,5 @@
 using Google.Protobuf;
-using Kv.Protocol;
 using Kv.Protocol.V1;
-using Kv.Store.Requests;
 using Kv.Store.Tests.Requests;
 
 namespace Kv.Store.Tests.Transactions;

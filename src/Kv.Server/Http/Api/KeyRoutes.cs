@@ -1,6 +1,5 @@
 using System.Globalization;
 using Google.Protobuf;
-using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
