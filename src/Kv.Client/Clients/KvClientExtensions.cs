@@ -55,13 +55,8 @@ public static partial class KvClientExtensions
 
     /// <inheritdoc cref="IKvClient.DeleteRangeAsync"/>
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default)
-    {
-        // A decorator that builds another range from the bounds would open a null one.
-        var range = new KvRange(start, end);
-        range.RequireBounds();
-        return client.DeleteRangeAsync(range, cancellationToken);
-    }
+        this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default) =>
+        client.DeleteRangeAsync(new KvRange(start, end), cancellationToken);
 
     /// <inheritdoc cref="IKvClient.OpenViewAsync"/>
     public static Task<KvView> OpenViewAsync(

@@ -12,7 +12,7 @@ namespace Kv.Client;
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
     /// <summary>Gets the range of all keys.</summary>
-    public static KvRange All => new(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty);
+    public static KvRange All => new(Array.Empty<byte>(), Array.Empty<byte>());
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
     /// <param name="prefix">The key prefix; empty or null = all keys.</param>
@@ -34,10 +34,11 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     /// <summary>For a delete, which a variable that was never set must not widen.</summary>
     internal void RequireBounds()
     {
-        if (Start.IsNull || End.IsNull)
+        // Null converts to default memory, which an empty string or array does not.
+        if (Start.Memory.Equals(default) || End.Memory.Equals(default))
         {
             throw new ArgumentNullException(
-                Start.IsNull ? "start" : "end",
+                Start.Memory.Equals(default) ? "start" : "end",
                 "a bound or the prefix of a range delete is null or not set; for an open end pass \"\", and to delete "
                     + "all keys KvRange.All");
         }

@@ -52,13 +52,13 @@ public sealed class NullArgumentTests : IDisposable
     {
         (Func<IKvClient, ValueTask<DeleteRangeResult>> Call, string Left)[] deletes =
         [
-            (kv => kv.DeleteRangeAsync(Middle, ReadOnlyMemory<byte>.Empty), "a"),
+            (kv => kv.DeleteRangeAsync(Middle, Array.Empty<byte>().AsMemory()), "a"),
             (kv => kv.DeleteRangeAsync("m", ""), "a"),
             (kv => kv.DeleteRangeAsync(new KvRange(Middle, Array.Empty<byte>())), "a"),
             (kv => kv.DeleteRangeAsync("", Middle), "mz"),
             (kv => kv.DeleteRangeAsync(KvRange.All), ""),
             (kv => kv.DeleteRangeAsync(KvRange.Prefix("")), ""),
-            (kv => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, ""), ""),
+            (kv => kv.DeleteRangeAsync(Array.Empty<byte>(), ""), ""),
         ];
 
         foreach ((Func<IKvClient, ValueTask<DeleteRangeResult>> call, string left) in deletes)
@@ -85,8 +85,9 @@ public sealed class NullArgumentTests : IDisposable
             () => kv.DeleteRangeAsync(new KvRange { Start = "m" }),
             () => kv.DeleteRangeAsync(default),
             () => kv.DeleteRangeAsync(NoBytes, NoBytes),
-            () => kv.DeleteRangeAsync(NoBytes, ReadOnlyMemory<byte>.Empty),
-            () => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, NoBytes),
+            () => kv.DeleteRangeAsync(Middle, (ReadOnlyMemory<byte>)NoBytes),
+            () => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, Middle),
+            () => kv.DeleteRangeAsync(KvRange.Prefix(default(ReadOnlyMemory<byte>))),
             () => kv.DeleteRangeAsync(NoText!, NoText!),
             () => kv.DeleteRangeAsync("", NoText!),
             () => kv.DeleteRangeAsync(NoText, NoBytes),

@@ -57,7 +57,7 @@ public sealed class ReleasedKvctlTests
         string[] before = await RowsAsync(client);
         byte[] exported =
             (await KvctlProcess.RunAsync(Release.KvCtl, cluster.Seeds, [], ["export", "-"])).Succeeded().OutputBytes;
-        await client.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty, Token);
+        await client.DeleteRangeAsync(KvRange.All, Token);
 
         (await Kvctl.RunAsync(cluster.Seeds, exported, "import", "-")).FailedWith(1, "input:1:", "--notation kvctl");
         (await Kvctl.RunAsync(cluster.Seeds, exported, "import", "-", "--notation", "kvctl")).Succeeded();
