@@ -36,6 +36,7 @@ internal sealed class ClientToken(string path, TimeProvider clock)
                 "TokenFile",
                 path.StartsWith("kv_", StringComparison.Ordinal) && path.Length > 64
                     ? "a token was given as the name of the token file"
+                    : e is InvalidDataException ? $"the token file {path} {e.Message}"
                     : $"the token file {path} cannot be read: {(Directory.Exists(path) ? "a directory" : e.Message)}");
         }
     }

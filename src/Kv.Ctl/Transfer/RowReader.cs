@@ -228,7 +228,9 @@ internal sealed class RowReader : IDisposable
 
     /// <summary>The libraries decode whole blocks, so the fault may be further on.</summary>
     private CtlException Corrupt(Exception cause) => CtlException.Failure(
-        $"{_name} is corrupt or truncated, in or after line {_records.LastLine}: {cause.Message}", cause);
+        $"{_name} is corrupt or truncated in or after line {_records.LastLine}: it is not valid "
+            + $"{(cause is DecoderFallbackException ? "UTF-16" : "gzip")} ({cause.Message})",
+        cause);
 
     private async ValueTask RecogniseAsync(CancellationToken cancellationToken)
     {

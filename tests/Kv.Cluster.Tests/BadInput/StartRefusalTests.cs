@@ -93,7 +93,7 @@ public sealed class StartRefusalTests : IDisposable
 
     [Theory]
     [InlineData("{ \"data\": ", "is not valid JSON", "line 1")]
-    [InlineData("\0\u0001\u0002", "is not text", "NUL bytes")]
+    [InlineData("\0\u0001\u0002", "is not valid UTF-8", "NUL bytes")]
     [InlineData("[1, 2]", "one object", "")]
     [InlineData("{ \"raft\": { \"tickMz\": 100 } }", "raft.tickMz", "not a setting")]
     [InlineData("{ \"tickMs\": 100 }", "tickMs", "did you mean raft.tickMs")]

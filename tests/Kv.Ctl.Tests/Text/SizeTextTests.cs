@@ -25,5 +25,6 @@ public sealed class SizeTextTests
     [InlineData("1e3")]
     [InlineData("8192PiB")]
     public void Parse_NoSize_NamesTheTextAndAnExample(string text) => Assert.StartsWith(
-        $"'{text}' is no size above zero, such as", Assert.Throws<FormatException>(() => SizeText.Parse(text)).Message);
+        $"'{text}' is no size from 1 byte to 8 EiB",
+        Assert.Throws<FormatException>(() => SizeText.Parse(text)).Message);
 }
