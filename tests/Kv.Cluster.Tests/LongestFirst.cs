@@ -8,9 +8,9 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly Type[] Longest =
     [
-        typeof(Releases.RollingUpdateTests), typeof(Standby.StandbyTests), typeof(Foreign.GatewayTests),
+        typeof(Embedded.FirstUseTests), typeof(Standby.StandbyTests), typeof(Foreign.GatewayTests),
         typeof(Foreign.PythonPackageTests), typeof(Deployment.DeployPageTests), typeof(Deployment.KubernetesTests),
-        typeof(Backups.ScheduledBackupTests), typeof(Platforms.WineStoreTests), typeof(Embedded.FirstUseTests),
+        typeof(Backups.ScheduledBackupTests), typeof(Platforms.WineStoreTests),
     ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

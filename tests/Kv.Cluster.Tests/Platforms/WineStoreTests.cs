@@ -19,8 +19,10 @@ public sealed class WineStoreTests(ITestOutputHelper output)
             cp -r '{wine.Tool}/runtimes/win-x64' engine/runtimes
             """);
 
+        // The engine in memory calls no operating system.
         (int exitCode, string said) = await wine.RunAsync(
-            "engine/Kv.Engine.Tests.dll", "-noColor", "-trait-", "Tier=Long", "-trait-", "Tier=Soak");
+            "engine/Kv.Engine.Tests.dll", "-noColor", "-trait-", "Tier=Long", "-trait-", "Tier=Soak",
+            "-class-", "Kv.Engine.Tests.Engines.Memory*", "-class-", "*.KeyTreeTests");
 
         output.WriteLine(said.Trim().Split('\n')[^1]);
         Assert.True(exitCode == 0, said);
