@@ -47,9 +47,6 @@ public static class WriteModes
     public static ulong FirstEpochAt(ulong revision) => revision >> TermShift << TermShift;
 
     /// <summary>The rejection of a write. It is a denial, which clients of every release take as definite.</summary>
-    public static RegionError Rejection(string reason) => Rejection(reason, isPrimary: true);
-
-    /// <summary>The same, with the cluster's role.</summary>
     public static RegionError Rejection(string reason, bool isPrimary) => new()
     {
         Message = reason,
