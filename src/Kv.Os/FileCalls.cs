@@ -57,8 +57,7 @@ public abstract class FileCalls
     public abstract SystemError? Rename(string from, string target);
 
     /// <summary>Creates a hard link. File systems without hard links report various errors.</summary>
-    public virtual SystemError? Link(string existing, string created) =>
-        new(SystemError.NotSupported, "hard links are not supported");
+    public abstract SystemError? Link(string existing, string created);
 
     /// <summary>On Windows, the name can stay taken while the file is open. So never reuse such a name.</summary>
     public abstract SystemError? Delete(string path);
