@@ -46,9 +46,9 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
     };
 
     /// <summary>Only takes note.</summary>
-    public void End(KeyHeld held) => Client.EndTransaction(held);
+    public void End(KeyHeld held) => Client.Pump.EndTransaction(held);
 
-    public string? DescribeWait(KeyHeld held) => _client?.DescribeWait(held);
+    public string? DescribeWait(KeyHeld held) => _client?.Pump.Abandoned.DescribeWait(held);
 
     public ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken) =>
         Client.RunAsync(operation, cancellationToken);
