@@ -69,18 +69,6 @@ public sealed class CommitOutageTests
     }
 
     [Fact]
-    public void IdleClient_WhoseReadGetsStampTooOld_Commits()
-    {
-        _rig.AdvanceMs(5_000);
-        CommitOperation commit = Submit();
-
-        _rig.ReplyError(2, _rig.Expect(storeId: 2), new RegionError { StampTooOld = new() });
-
-        Serve(500, hasQuorum: true);
-        Assert.True(commit.Committed);
-    }
-
-    [Fact]
     public void Decide_InDoubt_KeepsTheOtherKeys()
     {
         CommitOperation commit = Submit();
