@@ -21,7 +21,6 @@ internal sealed class RawRequest(Uri address) : IDisposable
         byte[] body,
         IEnumerable<(string Name, string Value)>? headers = null,
         string? contentType = "application/grpc",
-        string? te = "trailers",
         string method = "POST")
     {
         using HttpRequestMessage request = new(new HttpMethod(method), path)
@@ -38,11 +37,7 @@ internal sealed class RawRequest(Uri address) : IDisposable
             }
         }
 
-        if (te is not null)
-        {
-            request.Headers.TryAddWithoutValidation("te", te);
-        }
-
+        request.Headers.TryAddWithoutValidation("te", "trailers");
         foreach ((string name, string value) in headers ?? [])
         {
             request.Headers.TryAddWithoutValidation(name, value);
