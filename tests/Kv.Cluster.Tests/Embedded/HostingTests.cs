@@ -19,11 +19,18 @@ public sealed class HostingTests : IDisposable
     private const int Terminate = 15;
 
     private readonly TemporaryFolder _folder = new();
-    private readonly int _port = PortClaim.Take().Address.Port;
+    private readonly List<PortClaim> _claims = [];
+    private readonly int _port;
+
+    public HostingTests() => _port = ClaimPorts();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose()
+    {
+        _claims.ForEach(static claim => claim.Dispose());
+        _folder.Dispose();
+    }
 
     [Fact]
     public async Task Development_NeedsNoSettings_AndItsStoreOutlastsTheHostedServices()
@@ -66,7 +73,7 @@ public sealed class HostingTests : IDisposable
     [Sweep(QuickRows = 2)]
     public async Task WrongSetting_FailsTheStartWithItsCause(string settings, params string[] causes)
     {
-        string member = Application.Member(_port, _port, _port + 10, _port + 20);
+        string member = Application.Member(_port, _port, ClaimPorts(), ClaimPorts());
         await using var application = new Application(_folder.Path, "Production", settings.Replace("MEMBER", member));
 
         await FailsAsync(application, causes);
@@ -158,10 +165,9 @@ public sealed class HostingTests : IDisposable
     [Long]
     public async Task Members_OfTwoClusters_DoNotStartIfAlone_AndAreOtherwiseNotReady()
     {
-        int other = Enumerable.Range(0, 100).Select(static _ => PortClaim.Take().Address.Port)
-            .First(port => Math.Abs(port - _port) > 20);
-        int[] ports = [_port, other, _port + 10];
-        int[] trio = [_port, _port + 10, other + 10];
+        int other = ClaimPorts();
+        int[] trio = [_port, ClaimPorts(), ClaimPorts()];
+        int[] ports = [_port, other, trio[1]];
         await using var third = new Application(_folder.Path, "Production", Application.Member(trio[1], trio));
         await using var fourth = new Application(_folder.Path, "Production", Application.Member(trio[2], trio));
         await using (var member = new Application(_folder.Path, "Production", Application.Member(_port, trio)))
@@ -240,6 +246,13 @@ public sealed class HostingTests : IDisposable
         InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(OpenAsync);
 
         Assert.Contains($"in use by process {old.Supervisor.ProcessId}", error.Message);
+    }
+
+    /// <summary>The first port of a store. A claim that nobody keeps would end with the next collection.</summary>
+    private int ClaimPorts()
+    {
+        _claims.Add(PortClaim.Take());
+        return _claims[^1].Address.Port;
     }
 
     private static async Task FailsAsync(Application application, params string[] causes)

@@ -16,7 +16,8 @@ public sealed class UpgradeTests
     public async Task NewerPackage_CanBeRolledBack_UntilTheApplicationFinalizesIt()
     {
         using var folder = new TemporaryFolder();
-        int port = PortClaim.Take().Address.Port;
+        using var claim = PortClaim.Take();
+        int port = claim.Address.Port;
         string[] seeds = [$"127.0.0.1:{port}"];
         string settings = Application.Member(port, port);
         await PutWithTheOldStoreAsync("before");
