@@ -24,7 +24,7 @@ internal static class HistoryKeys
     public static byte[] Bytes(int number) => Keys[number];
 
     /// <summary>An end of a range: the number after the last key is the end of the key space.</summary>
-    public static ReadOnlyMemory<byte> Bound(int number) => number == Count ? default : Keys[number];
+    public static ReadOnlyMemory<byte> Bound(int number) => number == Count ? Array.Empty<byte>() : Keys[number];
 
     /// <summary>Number of a key; −1 = none of these.</summary>
     public static int Find(ReadOnlyMemory<byte> key) => Array.FindIndex(Keys, other => key.Span.SequenceEqual(other));
