@@ -58,30 +58,6 @@ public sealed partial class JsonTests : IDisposable
             }));
 
     [Fact]
-    public async Task ListItem_WithoutItsId_KeepsItsUnknownFields_OnlyWhileItIsUnchanged()
-    {
-        const string A = "{'zipCode':1,'note':'a'}", B = "{'zipCode':2,'note':'b'}";
-
-        Assert.Equal($"[{B},{A}]", await UpdateAsync<Place[]>($"[{A},{B}]", both => [both[1], both[0]]));
-        Assert.Equal($"[{A},{{'zipCode':3}}]", await UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]));
-        Assert.Equal(
-            "[{'id':'b','itemCount':0}]", await UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 0)]));
-        Assert.Equal(
-            $"{{'Monday':{A}}}", await UpdateAsync<Dictionary<DayOfWeek, Place>>($"{{'monday':{A}}}", same => same));
-    }
-
-    [Fact]
-    public async Task NestedObject_KeepsTheUnknownFieldsOfItsPath_UnlessItsIdChanges()
-    {
-        Assert.Equal(
-            "{'a':{'zipCode':2,'x':1},'b':{'zipCode':1}}",
-            await UpdateAsync<Two<Place>>("{'a':{'zipCode':1,'x':1},'b':{'zipCode':2}}", two => new(two.B, two.A)));
-        Assert.Equal(
-            "{'a':{'id':'new','itemCount':0},'b':null}",
-            await UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 0) }));
-    }
-
-    [Fact]
     public async Task ValueThatTheTypeCannotSet_IsKept_UntilTheFunctionChangesIt()
     {
         Assert.Equal("{'count':7,'hasName':false}", await UpdateAsync<Counter>("{'count':7}", same => same));
@@ -130,7 +106,7 @@ public sealed partial class JsonTests : IDisposable
     }
 
     [Fact]
-    public async Task UnknownFields_KeepTheTargetsOfTheirReferences_OrAreDropped()
+    public async Task UnknownFields_KeepTheTargetsOfTheirReferences_OrTheUpdateIsRejected()
     {
         JsonSerializerOptions options = new(JsonSerializerOptions.Web) { ReferenceHandler = ReferenceHandler.Preserve };
         var (b, own) = (new Counter { Name = "b" }, new Counter { Name = "own" });
@@ -142,8 +118,10 @@ public sealed partial class JsonTests : IDisposable
         Assert.Same(read["b"], read["same"]);
         Assert.Same(read["own"], read["again"]);
 
-        await Kv.UpdateJsonAsync<Couple>("k", _ => new Couple(), options);
-        Assert.Equal(["a", "b", "own", "again"], (await ReadAsync()).Keys);
+        JsonException dangling = await Assert.ThrowsAsync<JsonException>(
+            async () => await Kv.UpdateJsonAsync<Couple>("k", _ => new Couple(), options));
+        Assert.Contains("\"same\"", dangling.Message);
+        Assert.Equal("b", (await ReadAsync())["same"]!.Name);
 
         async Task<Dictionary<string, Counter?>> ReadAsync() =>
             (await Kv.GetJsonAsync<Dictionary<string, Counter?>>("k", options))!;
@@ -170,22 +148,6 @@ public sealed partial class JsonTests : IDisposable
     }
 
     [Fact]
-    public async Task DroppedFields_AreLoggedOncePerType_AndThoseOfARemovedItemNever()
-    {
-        using var log = new LogLines();
-        await using var fake = new KvFake(options => options.LoggerFactory = log);
-        await fake.Client.PutAsync("k", """[{"n":1,"old":1},{"n":2,"old":2},{"n":3,"old":3}]""");
-
-        await fake.Client.UpdateJsonAsync<Noted[]>("k", items => items![1..]);
-        Assert.Empty(log.Warnings);
-        await fake.Client.TransactAsync(tx => tx.UpdateJsonAsync<Noted[]>("k", items => [new(4), items![1]]));
-        Assert.Matches("Noted.* old", Assert.Single(log.Warnings));
-        await fake.Client.UpdateJsonAsync<Noted[]>("k", _ => [new(5)]);
-
-        Assert.Single(log.Warnings);
-    }
-
-    [Fact]
     public async Task Read_OfExactNames_AllocatesLittleMoreThanTheSerializer()
     {
         await Kv.PutJsonAsync("k", Enumerable.Repeat(new Parcel(Sample), 100));
@@ -208,17 +170,6 @@ public sealed partial class JsonTests : IDisposable
     public async Task Update_ThatRemovesOneObjectAndAddsAnother_KeepsTheFieldsOfTheRest() => Assert.Equal(
         "[{'id':'b','itemCount':0,'y':2},{'id':'c','itemCount':3}]",
         await UpdateAsync<Line[]>("[{'id':'a','x':1},{'id':'b','y':2}]", lines => [lines[1], new("c", 3)]));
-
-    [Fact]
-    public async Task Update_RemovesTheUnreadFieldsOfAnObjectWithItsOwner_AndKnowsAnIdInAnyCase()
-    {
-        const string Id = "0000000a-0000-0000-0000-000000000000";
-        string stored = $"[{{'id':'{Id.ToUpperInvariant()}','place':{{'zipCode':1,'x':1}}}}]";
-
-        Assert.DoesNotContain("'x'", await UpdateAsync<Shop[]>(stored, _ => [new(Guid.AllBitsSet, new(2))]));
-        Assert.Contains("'zipCode':2,'x':1", await UpdateAsync<Shop[]>(stored, _ => [new(new(Id), new(2))]));
-        Assert.DoesNotContain("'x'", await UpdateAsync<Shop[]>("[{'x':1}]", _ => [new(new(Id), new(2))]));
-    }
 
     [Fact]
     public async Task SimilarName_ThatIsAnotherFieldInOneObject_IsNotWrittenTwice() => Assert.Equal(
@@ -332,8 +283,6 @@ public sealed partial class JsonTests : IDisposable
     private sealed record Two<T>(T A, T B);
 
     private sealed record Parcel([property: JsonPropertyName("größe")] Order Order);
-
-    private sealed record Noted(int N);
 
     private sealed record Sale(int ItemCount, string? CouponCode);
 

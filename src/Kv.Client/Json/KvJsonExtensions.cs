@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 using static Kv.Client.Core.JsonValues;
 
 namespace Kv.Client;
@@ -115,9 +114,12 @@ public static class KvJsonExtensions
     /// Computes the new value from the current one, which is the default if the key does not exist.
     /// </param>
     /// <param name="type">The JSON metadata of the type.</param>
-    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="options">Sets or removes the TTL, which is otherwise kept.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The new value.</returns>
+    /// <exception cref="JsonException">
+    /// An object without an id has fields that the type does not read, and was changed. Nothing was written.
+    /// </exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static async ValueTask<T> UpdateJsonAsync<T>(
@@ -127,11 +129,10 @@ public static class KvJsonExtensions
         ArgumentNullException.ThrowIfNull(change);
         ArgumentNullException.ThrowIfNull(type);
         ArgumentNullException.ThrowIfNull(options);
-        ILoggerFactory? loggers = KvClient.Inside(client)?.Options.LoggerFactory;
         T changed = default!;
         await client.UpdateAsync(
             key,
-            held => Update(held, value => changed = change(value), type, options, loggers),
+            held => Update(held, value => changed = change(value), type, options),
             options with { ReplaceDocument = false },
             cancellationToken).ConfigureAwait(false);
         return changed;
@@ -229,8 +230,11 @@ public static class KvJsonExtensions
     /// Computes the new value from the current one, which is the default if the key does not exist.
     /// </param>
     /// <param name="type">The JSON metadata of the type.</param>
-    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="options">Sets or removes the TTL, which is otherwise kept.</param>
     /// <returns>The new value.</returns>
+    /// <exception cref="JsonException">
+    /// An object without an id has fields that the type does not read, and was changed. Nothing was written.
+    /// </exception>
     public static async ValueTask<T> UpdateJsonAsync<T>(
         this KvTransaction transaction, KvBytes key, Func<T?, T> change, JsonTypeInfo<T> type,
         PutOptions? options = null)
@@ -241,8 +245,8 @@ public static class KvJsonExtensions
 
         // The change is a part of the transaction's function, so it runs in that function's context.
         byte[]? held = await transaction.GetAsync(key);
-        transaction.Put(
-            key, Update(held, value => changed = change(value), type, options, transaction.Loggers), options);
+        options = (options ?? PutOptions.Default).ForUpdate();
+        transaction.Put(key, Update(held, value => changed = change(value), type, options), options);
         return changed;
     }
 

@@ -2,7 +2,6 @@ using System.Text;
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
@@ -21,8 +20,6 @@ public sealed class KvTransaction
         _state = state;
         _prefix = prefix;
     }
-
-    internal ILoggerFactory? Loggers => _state.Loggers;
 
     /// <summary>
     /// Reads a key, including the transaction's own writes. The transaction commits only if the key has not changed

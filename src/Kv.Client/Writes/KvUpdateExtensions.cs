@@ -7,8 +7,7 @@ namespace Kv.Client;
 
 /// <summary>
 /// Provides read-modify-write operations, which use compare-and-swap and queue for a contended key. Each change is
-/// applied at most once. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep
-/// one.
+/// applied at most once. An update keeps the key's TTL, unless its <see cref="PutOptions"/> set or remove it.
 /// </summary>
 public static class KvUpdateExtensions
 {
@@ -33,7 +32,7 @@ public static class KvUpdateExtensions
     /// <param name="client">The client.</param>
     /// <param name="key">The key.</param>
     /// <param name="by">The amount to add, which may be negative.</param>
-    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="options">Sets or removes the TTL, which is otherwise kept.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The sum.</returns>
     /// <exception cref="KvInvalidRequestException">
@@ -44,8 +43,10 @@ public static class KvUpdateExtensions
     public static async ValueTask<long> IncrementAsync(
         this IKvClient client, KvBytes key, long by, PutOptions options, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(options);
         byte[] own = key.NotNull().ToArray();
-        byte[]? sum = await ChangeAsync(client, own, held => Add(own, held?.Value, by), options, cancellationToken)
+        byte[]? sum = await ChangeAsync(
+            client, own, held => Add(own, held?.Value, by), options.ForUpdate(), cancellationToken)
             .ConfigureAwait(false);
         return Parse(own, sum);
     }
@@ -66,7 +67,7 @@ public static class KvUpdateExtensions
     /// Computes the new value from the current one. It receives null for a missing key, and returns null to delete the
     /// key.
     /// </param>
-    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="options">Sets or removes the TTL, which is otherwise kept.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
@@ -79,10 +80,11 @@ public static class KvUpdateExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
+        ArgumentNullException.ThrowIfNull(options);
         var caller = new CallerContext(client);
         return SwapAsync(
-            client, key.NotNull(), held => caller.CallAsync(() => change(held?.Value), cancellationToken), options,
-            cancellationToken);
+            client, key.NotNull(), held => caller.CallAsync(() => change(held?.Value), cancellationToken),
+            options.ForUpdate(), cancellationToken);
     }
 
     /// <summary>For the library's own functions, which may run on any thread.</summary>

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Kv.Client.Testing;
 using Microsoft.CodeAnalysis;
@@ -25,7 +26,8 @@ public sealed partial class DocExampleTests
 
         public record Shop(IKvClient Kv);
         public record Order(int Id, string Status);
-        public record Person(string Name);
+        [method: System.Text.Json.Serialization.JsonConstructor]
+        public record Person(int? Id, string Name) { public Person(string name) : this(null, name) { } }
         public record Ticket(Person Assignee);
         public class Mailer : IKvJobHandler
         {
@@ -44,6 +46,9 @@ public sealed partial class DocExampleTests
             WebApplication app => builder.Build();
             Task ReportAsync(CancellationToken token) => Task.CompletedTask;
         """;
+
+    /// <summary>The one example of 0.7.0 that throws now, as its upgrade step says.</summary>
+    private const string AmbiguousUpdate = "new Person(\"Anne\")";
 
     /// <summary>These never return, or need other machines.</summary>
     private static readonly string[] NotRun = ["app.Run()", "store1:7400", "GetEnvironmentVariable"];
@@ -114,8 +119,9 @@ public sealed partial class DocExampleTests
         foreach ((int index, string code) in examples.Index().Where(one => !NotRun.Any(one.Item.Contains)))
         {
             TestScope.Current.OnFailure("the example", () => code);
-            await (Task)compiled.GetMethod($"E{index}")!.Invoke(
+            var run = (Task)compiled.GetMethod($"E{index}")!.Invoke(
                 Activator.CreateInstance(compiled, cluster.Client), [])!;
+            await (code.Contains(AmbiguousUpdate) ? Assert.ThrowsAsync<JsonException>(() => run) : run);
         }
     }
 

@@ -6,29 +6,37 @@ namespace Kv.Client.Core;
 /// <summary>Recognizes a stored value after an update's function: by its id, or because it is unchanged.</summary>
 internal static class JsonIdentity
 {
-    /// <summary>For each item, the stored one that it continues; undefined = the item is new.</summary>
-    public static JsonElement[] FindOrigins(JsonElement[] stored, JsonElement[] items, JsonTypeInfo? type)
+    public const int None = -1;
+
+    /// <summary>For each item, the index of the stored one that it continues, or <see cref="None"/>.</summary>
+    /// <exception cref="JsonException">An item was removed from several that the type cannot tell apart.</exception>
+    public static int[] FindOrigins(JsonElement[] stored, JsonElement[] items, JsonTypeInfo? type)
     {
-        var origins = new JsonElement[items.Length];
+        int[] origins = [.. items.Select(static _ => None)];
         if (stored.Length == 0 || items.Length == 0 || type is null or { Kind: JsonTypeInfoKind.None })
         {
             return origins;
         }
 
-        (JsonElement Stored, JsonElement Read)[] before = [.. stored.Select(item => (item, AsRead(item, type)))];
+        JsonElement[] read = [.. stored.Select(item => AsRead(item, type))];
+        IEnumerable<int> before = Enumerable.Range(0, stored.Length);
         IEnumerable<int> places = Enumerable.Range(0, items.Length);
-        ILookup<string, JsonElement> byText = before.ToLookup(one => TextOf(one.Read), one => one.Stored);
+        ILookup<string, int> byText = before.ToLookup(index => TextOf(read[index]));
         foreach (IGrouping<string, int> equal in places.GroupBy(place => TextOf(items[place])))
         {
-            foreach ((int place, JsonElement twin) in equal.Zip(byText[equal.Key]))
+            int[] twins = [.. byText[equal.Key]];
+            if (twins.Length > equal.Count())
+            {
+                RequireInterchangeable([.. twins.Select(index => stored[index])], type);
+            }
+
+            foreach ((int place, int twin) in equal.Zip(twins))
             {
                 origins[place] = twin;
             }
         }
 
-        // Without a stored id, the application has seen a default.
-        ILookup<string?, JsonElement> byId = before.Where(one => !string.IsNullOrEmpty(IdOf(one.Stored)))
-            .ToLookup(one => IdOf(one.Read), one => one.Stored);
+        ILookup<string?, int> byId = before.ToLookup(index => SeenIdOf(stored[index], read[index], type));
         foreach (IGrouping<string?, int> same in places.GroupBy(place => IdOf(items[place])))
         {
             if (same.Key is not null && same.Count() == 1 && byId[same.Key].Count() == 1)
@@ -40,13 +48,27 @@ internal static class JsonIdentity
         return origins;
     }
 
-    /// <summary>The serializer may write the same id in another form, such as a GUID in lower case.</summary>
-    public static bool HasOtherId(JsonElement stored, JsonElement changed, JsonTypeInfo type) =>
-        IdOf(stored) is { } before && IdOf(changed) is { } after && before != after
-        && IdOf(AsRead(stored, type)) != after;
+    /// <summary>
+    /// The id of a stored object, in the form in which the serializer writes it, such as a GUID in lower case. Null =
+    /// it has none, or the type does not read it.
+    /// </summary>
+    public static string? SeenIdOf(JsonElement stored, JsonElement read, JsonTypeInfo declared) =>
+        IdOf(stored) is null || UnreadFields.Of(stored, JsonContract.Of(stored, declared) ?? declared).Keys.Any(IsId)
+            ? null
+            : IdOf(read);
+
+    /// <summary>Null = the object has no id, or a null or empty one.</summary>
+    public static string? IdOf(JsonElement item) => JsonContract.FieldsOf(item)
+        .Where(static field => IsId(field.Key))
+        .Select(static field => field.Value.ToString()).FirstOrDefault(static id => id.Length > 0);
+
+    public static bool AreEqual(JsonElement one, JsonElement other) => TextOf(one) == TextOf(other);
 
     /// <summary>What the application has seen of a stored value.</summary>
-    public static JsonElement AsRead(JsonElement stored, JsonTypeInfo type)
+    public static JsonElement AsRead(JsonElement stored, JsonTypeInfo type) => TryAsRead(stored, type) ?? stored;
+
+    /// <summary>Null = its references or its properties need the rest of the document.</summary>
+    public static JsonElement? TryAsRead(JsonElement stored, JsonTypeInfo type)
     {
         try
         {
@@ -54,14 +76,20 @@ internal static class JsonIdentity
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            // Its references or its properties need the rest of the document.
-            return stored;
+            return null;
         }
     }
 
-    private static string? IdOf(JsonElement item) => JsonContract.FieldsOf(item)
-        .Where(static field => field.Key.Equals("id", StringComparison.OrdinalIgnoreCase))
-        .Select(static field => field.Value.ToString()).FirstOrDefault();
+    private static bool IsId(string name) => name.Equals("id", StringComparison.OrdinalIgnoreCase);
+
+    private static void RequireInterchangeable(JsonElement[] twins, JsonTypeInfo type)
+    {
+        if (twins.DistinctBy(TextOf).Skip(1).Any()
+            && twins.Select(twin => UnreadFields.Find(twin, type)).FirstOrDefault(one => one is not null) is { } field)
+        {
+            throw field.Rejection("an item was removed from several that differ only in such fields");
+        }
+    }
 
     /// <summary>A text that is equal for equal values, whatever their indentation and reference numbers.</summary>
     private static string TextOf(JsonElement value) => value.ValueKind switch

@@ -3,22 +3,25 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 using static Kv.Client.Core.JsonContract;
 
 namespace Kv.Client.Core;
 
 /// <summary>
-/// Writes a changed document with the stored names. It keeps each stored field that the type does not read, in the
-/// object at the same path. <see cref="JsonIdentity"/> says which objects are new.
+/// Writes a changed document with the stored names. Each stored field that the type does not read stays in its object,
+/// and <see cref="JsonOrigins"/> says which object that is. One instance makes one pass.
 /// </summary>
-internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8JsonWriter writer)
+internal sealed class JsonUpdate(StoredJson document, JsonOrigins origins, Utf8JsonWriter writer)
 {
     private const int MetadataMax = 2;
 
     private readonly ReferenceIds _ids = new();
 
-    public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type, ILoggerFactory? loggers)
+    // An unread field that refers to an object which the result lacks.
+    private UnreadField? _dangling;
+
+    /// <exception cref="JsonException">An unread field would be moved or dropped.</exception>
+    public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type)
     {
         if (type.Kind == JsonTypeInfoKind.None)
         {
@@ -26,8 +29,8 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         }
 
         using JsonDocument before = StoredJson.Parse(stored.Bytes, type);
-        var unread = new UnreadFields(before.RootElement, type);
-        if (!unread.Exist && !stored.HasOtherSpellings)
+        bool hasUnread = UnreadFields.Find(before.RootElement, type) is not null;
+        if (!hasUnread && !stored.HasOtherSpellings)
         {
             return changed;
         }
@@ -43,32 +46,46 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
             NewLine = type.Options.NewLine,
             MaxDepth = type.Options.MaxDepth,
         };
-        using (var output = new Utf8JsonWriter(merged, layout))
+        var origins = new JsonOrigins(stored.Bytes, changed);
+        JsonUpdate pass;
+        do
         {
-            new JsonUpdate(stored, unread, output).Write(before.RootElement, after.RootElement, type);
+            merged.ResetWrittenCount();
+            using var output = new Utf8JsonWriter(merged, layout);
+            pass = new JsonUpdate(stored, origins, output);
+            pass.Write(hasUnread ? before.RootElement : default, after.RootElement, type, isOrigin: true);
         }
+        while (origins.EndPass());
 
-        unread.LogDropped(loggers);
-        return merged.WrittenSpan.ToArray();
+        return pass._dangling is { } field
+            ? throw field.Rejection("it refers to an object that was removed, or is written after it")
+            : merged.WrittenSpan.ToArray();
     }
 
-    /// <summary>The stored value is undefined if the changed one is new.</summary>
-    private void Write(JsonElement stored, JsonElement changed, JsonTypeInfo? declared)
+    /// <param name="stored">The value in the same place; undefined = none.</param>
+    /// <param name="changed">The value to write.</param>
+    /// <param name="declared">The type of the place.</param>
+    /// <param name="isOrigin">Whether the changed value is known to continue the stored one.</param>
+    private void Write(JsonElement stored, JsonElement changed, JsonTypeInfo? declared, bool isOrigin = false)
     {
         JsonTypeInfo? type = Of(changed, declared);
-        bool isNestedObject = writer.CurrentDepth > 0 && type?.Kind == JsonTypeInfoKind.Object;
-        if (!unread.Exist || stored.ValueKind != changed.ValueKind || Of(stored, declared) != type
-            || IsReference(stored, type) || IsReference(changed, type)
-            || (isNestedObject && JsonIdentity.HasOtherId(stored, changed, type!)))
+        if (stored.ValueKind != changed.ValueKind || IsReference(stored, type) || IsReference(changed, type))
         {
-            stored = default;
+            bool isNull = changed.ValueKind == JsonValueKind.Null;
+            origins.OnAbsent(stored, declared, isNull ? JsonAbsence.Removed : JsonAbsence.Missing);
+            (stored, isOrigin) = (default, false);
+        }
+
+        if (!isOrigin && type is not null && IsObject(changed, type) && !IsReference(changed, type))
+        {
+            stored = origins.Find(stored, changed, declared!);
         }
 
         _ids.OnContinued(stored, changed);
         switch (type?.Kind, changed.ValueKind)
         {
             case (JsonTypeInfoKind.Object, JsonValueKind.Object):
-                WriteObject(stored, changed, type!);
+                WriteObject(stored, changed, declared!);
                 break;
             case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
                 WriteList(stored, changed, type!);
@@ -86,11 +103,19 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         }
     }
 
-    private void WriteObject(JsonElement stored, JsonElement changed, JsonTypeInfo type)
+    private void WriteObject(JsonElement stored, JsonElement changed, JsonTypeInfo declared)
     {
+        JsonTypeInfo type = Of(changed, declared)!;
+        JsonTypeInfo storedType = Of(stored, declared)!;
         OrderedDictionary<string, JsonElement> before = FieldsOf(stored);
         OrderedDictionary<string, JsonElement> after = FieldsOf(changed);
-        OrderedDictionary<string, JsonElement> kept = FindKept(stored, after, type);
+        OrderedDictionary<string, JsonElement> kept = FindKept(stored, storedType, after, type);
+        if (storedType != type && declared.PolymorphismOptions is { } family)
+        {
+            kept.Remove(family.TypeDiscriminatorPropertyName);
+        }
+
+        RemoveAbsent(before, storedType, after, type);
 
         // Metadata, such as $type and $id, must come first: this writer's, or else that of an earlier one.
         bool hasMetadata = after.Count > 0 && Named(after.GetAt(0).Key, type) is null;
@@ -122,7 +147,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
             {
                 if (BytesOf(kept[name], type) is not { } value)
                 {
-                    unread.OnDropped(type, name);
+                    _dangling ??= new UnreadField(type, name);
                     continue;
                 }
 
@@ -140,24 +165,31 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         }
     }
 
-    /// <summary>The unread fields, except those whose value the function has changed.</summary>
-    private OrderedDictionary<string, JsonElement> FindKept(
-        JsonElement stored, OrderedDictionary<string, JsonElement> after, JsonTypeInfo type)
+    /// <summary>A property is absent if it is now null and omitted, or if another derived type lacks it.</summary>
+    private void RemoveAbsent(
+        OrderedDictionary<string, JsonElement> before, JsonTypeInfo storedType,
+        OrderedDictionary<string, JsonElement> after, JsonTypeInfo type)
     {
-        OrderedDictionary<string, JsonElement> kept = UnreadFields.Of(stored, type);
-        if (stored.ValueKind == JsonValueKind.Undefined)
+        foreach (JsonPropertyInfo property in PropertiesOf(storedType))
         {
-            unread.OnWrittenNew(type);
+            bool continues = after.ContainsKey(property.Name)
+                && (storedType == type || Named(property.Name, type)?.PropertyType == property.PropertyType);
+            if (!continues && IsRead(property, storedType) && before.Remove(property.Name, out JsonElement value))
+            {
+                origins.OnAbsent(value, Of(property), JsonAbsence.Removed);
+            }
         }
-        else if (kept.Keys.Any(name => Named(name, type) is not null || !after.ContainsKey(name)))
-        {
-            unread.OnContinued(type);
-        }
+    }
 
+    /// <summary>The unread fields, except those whose value the function has changed.</summary>
+    private static OrderedDictionary<string, JsonElement> FindKept(
+        JsonElement stored, JsonTypeInfo storedType, OrderedDictionary<string, JsonElement> after, JsonTypeInfo type)
+    {
+        OrderedDictionary<string, JsonElement> kept = UnreadFields.Of(stored, storedType);
         OrderedDictionary<string, JsonElement>? seen = null;
         foreach (string name in kept.Keys.Where(name => Named(name, type) is not null).ToArray())
         {
-            seen ??= FieldsOf(JsonIdentity.AsRead(stored, type));
+            seen ??= FieldsOf(JsonIdentity.AsRead(stored, storedType));
             bool wasSeen = seen.TryGetValue(name, out JsonElement old);
             bool isWritten = after.TryGetValue(name, out JsonElement now);
             if (wasSeen != isWritten || (isWritten && !JsonElement.DeepEquals(old, now)))
@@ -182,19 +214,15 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
 
         // A new key may be an old one that was renamed, or that the serializer spells differently.
         string[] added = [.. after.Keys.Except(before.Keys)];
-        JsonElement[] origins = JsonIdentity.FindOrigins(
+        Dictionary<string, JsonElement> renamed = added.Zip(FindOrigins(
             [.. before.Keys.Except(after.Keys).Select(key => before[key])], [.. added.Select(key => after[key])],
-            valueType);
-        foreach ((string key, JsonElement origin) in added.Zip(origins))
-        {
-            before[key] = origin;
-        }
-
+            valueType)).ToDictionary();
         writer.WriteStartObject();
         foreach ((string key, JsonElement value) in after)
         {
             writer.WritePropertyName(key);
-            Write(before[key], value, valueType);
+            bool isAdded = renamed.TryGetValue(key, out JsonElement origin);
+            Write(isAdded ? origin : before[key], value, valueType, isOrigin: isAdded);
         }
 
         writer.WriteEndObject();
@@ -204,13 +232,25 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
     {
         JsonTypeInfo? itemType = OfItems(type);
         JsonElement[] items = [.. changed.EnumerateArray()];
-        JsonElement[] origins = JsonIdentity.FindOrigins([.. ItemsOf(stored, type)], items, itemType);
         writer.WriteStartArray();
-        foreach ((JsonElement origin, JsonElement item) in origins.Zip(items))
+        foreach ((JsonElement origin, JsonElement item) in FindOrigins([.. ItemsOf(stored, type)], items, itemType)
+            .Zip(items))
         {
-            Write(origin, item, itemType);
+            Write(origin, item, itemType, isOrigin: true);
         }
 
         writer.WriteEndArray();
+    }
+
+    /// <summary>For each item, the stored one that it continues, or undefined. The others are missing.</summary>
+    private JsonElement[] FindOrigins(JsonElement[] stored, JsonElement[] items, JsonTypeInfo? type)
+    {
+        int[] found = JsonIdentity.FindOrigins(stored, items, type);
+        foreach (int index in Enumerable.Range(0, stored.Length).Except(found))
+        {
+            origins.OnAbsent(stored[index], type, JsonAbsence.Missing);
+        }
+
+        return [.. found.Select(index => index == JsonIdentity.None ? default : stored[index])];
     }
 }

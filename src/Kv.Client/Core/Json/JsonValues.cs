@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Core;
 
@@ -44,17 +43,16 @@ internal static class JsonValues
         return JsonSerializer.Deserialize(new StoredJson(value, type).Bytes.Span, type);
     }
 
-    public static byte[] Update<T>(
-        byte[]? held, Func<T?, T> change, JsonTypeInfo<T> type, PutOptions? options, ILoggerFactory? loggers)
+    public static byte[] Update<T>(byte[]? held, Func<T?, T> change, JsonTypeInfo<T> type, PutOptions options)
     {
-        if (held is null || options is { ReplaceDocument: true })
+        if (held is null || options.ReplaceDocument)
         {
             return Write(change(Read(held, type)), type);
         }
 
         var stored = new StoredJson(held, type);
         T changed = change(JsonSerializer.Deserialize(stored.Bytes.Span, type));
-        return JsonUpdate.Merge(stored, Write(changed, type), type, loggers);
+        return JsonUpdate.Merge(stored, Write(changed, type), type);
     }
 
     [RequiresUnreferencedCode(Reflects)]

@@ -1,23 +1,22 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Core;
 
-/// <summary>Finds the stored fields that a type does not read, and logs when an update drops some.</summary>
-internal sealed class UnreadFields
+/// <summary>A stored field that the type of its object does not read.</summary>
+internal readonly record struct UnreadField(JsonTypeInfo Owner, string Name)
 {
-    private static readonly ConditionalWeakTable<Type, string> Logged = [];
+    /// <summary>The error of an update that could only guess what becomes of this field.</summary>
+    public JsonException Rejection(string why) => new(
+        $"the update would move or drop the stored field \"{JsonEncodedText.Encode(Name)}\", which "
+            + $"{PendingWork.NameOf(Owner.Type)} does not read: {why}. Nothing was written. To keep such fields, give "
+            + "the type a property with [JsonExtensionData]; to write only what the function returns, pass "
+            + "PutOptions.ReplaceDocument");
+}
 
-    // By type: the stored objects with such fields that the update has not continued yet, and one field's name.
-    private readonly Dictionary<JsonTypeInfo, (int Count, string Name)> _left = [];
-    private readonly HashSet<JsonTypeInfo> _writtenNew = [];
-
-    public UnreadFields(JsonElement document, JsonTypeInfo type) => Collect(document, type);
-
-    public bool Exist => _left.Count > 0;
-
+/// <summary>Finds the stored fields that a type does not read.</summary>
+internal static class UnreadFields
+{
     /// <summary>The fields of one object that have no property, or one with state that cannot be set.</summary>
     public static OrderedDictionary<string, JsonElement> Of(JsonElement stored, JsonTypeInfo type)
     {
@@ -36,65 +35,60 @@ internal sealed class UnreadFields
         }
     }
 
-    public void OnContinued(JsonTypeInfo type)
+    /// <summary>A field of the object itself that the serializer alone would not write again.</summary>
+    public static UnreadField? FindOwn(JsonElement stored, JsonTypeInfo? declared)
     {
-        if (_left.TryGetValue(type, out (int Count, string Name) left))
+        if (JsonContract.Of(stored, declared) is not { } type || !JsonContract.IsObject(stored, type))
         {
-            _left[type] = left with { Count = left.Count - 1 };
+            return null;
         }
-    }
 
-    public void OnDropped(JsonTypeInfo type, string name)
-    {
-        _left[type] = (_left.GetValueOrDefault(type).Count + 1, name);
-        _writtenNew.Add(type);
-    }
-
-    public void OnWrittenNew(JsonTypeInfo type) => _writtenNew.Add(type);
-
-    /// <summary>An object that is gone with no new one of its type was removed on purpose.</summary>
-    public void LogDropped(ILoggerFactory? loggers)
-    {
-        foreach ((JsonTypeInfo type, (int count, string name)) in _left)
+        OrderedDictionary<string, JsonElement>? read = null;
+        foreach ((string name, JsonElement value) in Of(stored, type))
         {
-            if (loggers is not null && count > 0 && _writtenNew.Contains(type) && Logged.TryAdd(type.Type, name))
+            bool isWrittenAgain = name == declared!.PolymorphismOptions?.TypeDiscriminatorPropertyName
+                || (JsonContract.Named(name, type) is not null && IsAsRead(name, value));
+            if (!isWrittenAgain)
             {
-                loggers.CreateLogger("Kv.Client").LogWarning(
-                    "an update has dropped fields that {Type} does not read, such as {Field}. To keep them, give the "
-                        + "type a constant id or [JsonExtensionData]. This is logged once",
-                    PendingWork.NameOf(type.Type), JsonEncodedText.Encode(name));
+                return new UnreadField(type, name);
             }
         }
+
+        return null;
+
+        bool IsAsRead(string name, JsonElement value)
+        {
+            read ??= JsonContract.FieldsOf(JsonIdentity.TryAsRead(stored, type) ?? default);
+            return read.TryGetValue(name, out JsonElement seen) && JsonElement.DeepEquals(seen, value);
+        }
     }
 
-    private void Collect(JsonElement stored, JsonTypeInfo? declared)
+    /// <summary>The same at any depth.</summary>
+    public static UnreadField? Find(JsonElement stored, JsonTypeInfo? declared) => FindOwn(stored, declared)
+        ?? PartsOf(stored, declared).Select(static part => Find(part.Value, part.Declared))
+            .FirstOrDefault(static found => found is not null);
+
+    /// <summary>The items of a collection, or the properties of an object that its type reads.</summary>
+    public static IEnumerable<(JsonElement Value, JsonTypeInfo? Declared)> PartsOf(
+        JsonElement stored, JsonTypeInfo? declared)
     {
         if (stored.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
             || JsonContract.Of(stored, declared) is not { } type)
         {
-            return;
+            yield break;
         }
 
         foreach (JsonElement item in JsonContract.ItemsOf(stored, type))
         {
-            Collect(item, JsonContract.OfItems(type));
+            yield return (item, JsonContract.OfItems(type));
         }
 
-        if (!JsonContract.IsObject(stored, type))
+        foreach (JsonPropertyInfo property in JsonContract.IsObject(stored, type) ? type.Properties : [])
         {
-            return;
-        }
-
-        string? discriminator = declared?.PolymorphismOptions?.TypeDiscriminatorPropertyName;
-        if (Of(stored, type).Keys.FirstOrDefault(name => name != discriminator) is { } unread)
-        {
-            _left[type] = (_left.GetValueOrDefault(type).Count + 1, unread);
-        }
-
-        foreach (JsonPropertyInfo property in type.Properties.Where(one => JsonContract.IsRead(one, type)))
-        {
-            stored.TryGetProperty(property.Name, out JsonElement inner);
-            Collect(inner, JsonContract.Of(property));
+            if (JsonContract.IsRead(property, type) && stored.TryGetProperty(property.Name, out JsonElement inner))
+            {
+                yield return (inner, JsonContract.Of(property));
+            }
         }
     }
 }

@@ -20,8 +20,6 @@ internal sealed class TransactionState(
     private bool _isAbandoned;
     private int _reading;
 
-    public ILoggerFactory? Loggers => options.LoggerFactory;
-
     public async ValueTask<byte[]?> GetAsync(ByteString key)
     {
         if (TryGet(key, out byte[]? known))
