@@ -1,4 +1,5 @@
-# Three stores and Prometheus on one machine, without TLS: for development. See docs/operate/containers.md.
+# Three stores and Prometheus on one machine, without TLS or access control: for development.
+# See docs/operate/containers.md.
 name: kvstore
 
 x-store: &store
@@ -15,6 +16,7 @@ x-store: &store
     - --listen-peer=0.0.0.0:7401
     - --listen-http=0.0.0.0:7402
     - --set=listen.allowPlaintext=true
+    - --set=access.allowOpen=true
 
 services:
   store1:

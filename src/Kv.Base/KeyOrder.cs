@@ -31,4 +31,11 @@ public sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>, IComparer<byte[]
 
         return null;
     }
+
+    /// <summary>The shortest start of <paramref name="high"/> that is above <paramref name="low"/>.</summary>
+    public static byte[] Separator(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high)
+    {
+        Invariant.Require(low.SequenceCompareTo(high) < 0);
+        return high[..(low.CommonPrefixLength(high) + 1)].ToArray();
+    }
 }

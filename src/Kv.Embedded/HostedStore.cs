@@ -17,7 +17,7 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
     private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
 
     private readonly IReadOnlyList<string> _seeds = [];
-    private readonly string? _caFile;
+    private readonly KvTlsOptions? _tls;
     private readonly IAsyncDisposable? _store;
     private readonly bool _isTemporary;
 
@@ -58,7 +58,7 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
             ? InstancePlan.Temporary(section, environment.ContentRootPath)
             : InstancePlan.Read(section, environment.IsDevelopment(), environment.ContentRootPath);
         _seeds = plan.Seeds;
-        _caFile = plan.CaFile;
+        _tls = plan.Tls;
         if (plan.Store is null)
         {
             // An instance beyond the members has a plain name. With a port, it was probably meant to be one of them.
@@ -99,10 +99,14 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
             options.TokenFile = null;
         }
 
-        if (_caFile is not null)
+        if (_tls is not null)
         {
             options.Tls ??= new KvTlsOptions();
-            options.Tls.CaFile ??= _caFile;
+            options.Tls.CaFile ??= _tls.CaFile;
+            if (options.Tls.CertificateFile is null)
+            {
+                (options.Tls.CertificateFile, options.Tls.KeyFile) = (_tls.CertificateFile, _tls.KeyFile);
+            }
         }
     }
 

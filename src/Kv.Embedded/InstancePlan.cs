@@ -1,4 +1,5 @@
 using System.Reflection;
+using Kv.Client;
 using Kv.Protocol;
 using Microsoft.Extensions.Configuration;
 
@@ -37,8 +38,8 @@ internal sealed record InstancePlan
     /// <summary>Relative paths in the settings start here.</summary>
     public required string BaseFolder { get; init; }
 
-    /// <summary>The CA of the stores; null = they have no TLS.</summary>
-    public string? CaFile { get; init; }
+    /// <summary>The files with which the application's client calls the stores; null = they have no TLS.</summary>
+    public KvTlsOptions? Tls { get; init; }
 
     /// <summary>The ports that were chosen for the store; null = the configuration names them.</summary>
     public PortClaim? Ports { get; init; }
@@ -77,12 +78,19 @@ internal sealed record InstancePlan
             settings.Add("cluster.founders", founders, $"{Section}:Members (as peer addresses)");
         }
 
+        // The members' certificates are the application's own, so closing the cluster with them takes no further step.
+        bool isOpen = StoreSettings.FlagOf(section.GetSection("Access:AllowOpen")) == true;
+        if (!isOpen && settings.Find("tls.ca") is not null && !members.All(static member => member.IsLoopback))
+        {
+            settings.Add("tls.clients", "certificate");
+        }
+
         return new InstancePlan
         {
             Seeds = [.. members.OrderBy(member => member != self).Select(static member => member.Client)],
             Store = self is null ? null : settings,
             BaseFolder = baseFolder,
-            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
+            Tls = TlsOf(settings, baseFolder),
         };
     }
 
@@ -123,9 +131,19 @@ internal sealed record InstancePlan
             Seeds = [ports.Address.Client],
             Store = settings,
             BaseFolder = baseFolder,
-            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
+            Tls = TlsOf(settings, baseFolder),
             Ports = ports,
         };
+    }
+
+    /// <summary>Where clients need a certificate, the application shows that of its store.</summary>
+    private static KvTlsOptions? TlsOf(StoreSettings settings, string baseFolder)
+    {
+        string? PathOf(string key) => settings.Find(key) is { } path ? Path.GetFullPath(path, baseFolder) : null;
+        KvTlsOptions? tls = PathOf("tls.ca") is { } ca ? new KvTlsOptions { CaFile = ca } : null;
+        return tls is not null && "certificate".Equals(settings.Find("tls.clients"), StringComparison.OrdinalIgnoreCase)
+            ? tls with { CertificateFile = PathOf("tls.certificate"), KeyFile = PathOf("tls.key") }
+            : tls;
     }
 
     private static string MakeDevelopmentFolder(string baseFolder)

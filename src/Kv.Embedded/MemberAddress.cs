@@ -21,6 +21,9 @@ internal sealed record MemberAddress(string Host, int Port)
     /// <summary>A name may resolve only once its instance runs, so that store listens on all addresses.</summary>
     public string ListenHost => IsName && Host != "localhost" ? "0.0.0.0" : Host;
 
+    public bool IsLoopback =>
+        IPAddress.TryParse(Host, out IPAddress? address) ? IPAddress.IsLoopback(address) : Host == "localhost";
+
     private bool IsName => !IPAddress.TryParse(Host, out _);
 
     /// <summary>Null = the text is neither a host nor a host with a port.</summary>

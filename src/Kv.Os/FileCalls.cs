@@ -70,6 +70,12 @@ public abstract class FileCalls
     /// <summary>Opens a file for writing. If it is created, only this account can read it.</summary>
     public abstract FileStream OpenPrivate(string path, FileMode mode);
 
+    /// <summary>Opens or creates a file for keys or values, which only this account and its group can read.</summary>
+    public abstract FileStream OpenClosed(string path, FileStreamOptions options);
+
+    /// <summary>Takes from other accounts their access to a directory, where this account may.</summary>
+    public abstract void CloseDirectory(string path);
+
     /// <summary>Lets other accounts read the file, where the umask would prevent that.</summary>
     public abstract void LetAllRead(string path);
 

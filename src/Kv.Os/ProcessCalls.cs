@@ -19,6 +19,11 @@ public class ProcessCalls
     {
     }
 
+    /// <summary>Closes each file that this process or one of its libraries creates to other accounts.</summary>
+    public virtual void CloseNewFiles()
+    {
+    }
+
     /// <summary>Makes timed waits precise to a millisecond, for the rest of the process.</summary>
     public virtual void UsePreciseTimers()
     {

@@ -10,7 +10,9 @@ public static class ProtocolVersion
     /// <summary>The lowest version at which a store works. An older directory is raised to it when it opens.</summary>
     public const uint Oldest = 10;
 
-    /// <summary>Stores tell a returning store that a recovery has declared it lost, and sites serve only as primaries.
+    /// <summary>
+    /// Stores tell a returning store that a recovery has declared it lost, sites serve only as primaries, and a long
+    /// touch replaces a lease.
     /// </summary>
     public const uint OneCluster = 11;
 

@@ -22,6 +22,9 @@ public static class StoredValue
     /// </summary>
     public const ulong Lease = 1UL << 63;
 
+    /// <summary>The longest lease: seven days, since its holder renews it. Apply computes with it.</summary>
+    public const ulong LeaseMsMax = 7UL * 24 * 3_600 * 1_000;
+
     private const int ExpiringHeaderBytes = 18;
     private const int LeaseHeaderBytes = 14;
 

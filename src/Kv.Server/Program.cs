@@ -55,6 +55,7 @@ internal static class Program
     {
         Scheduling.SizePool();
         ThisSystem.Processes.UsePreciseTimers();
+        ThisSystem.Processes.CloseNewFiles();
         ServerOptions options;
         try
         {

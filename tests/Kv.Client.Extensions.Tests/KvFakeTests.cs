@@ -96,7 +96,7 @@ public sealed class KvFakeTests
     }
 
     [Fact]
-    public async Task Batch_IsAtomicInARegion_AndOnlyThere()
+    public async Task BatchWithACondition_IsAtomicAfterASplit_OrRejectedIfItNeedsOneRegion()
     {
         await using var fake = new KvFake();
         await fake.Client.PutAsync("b", "old", Ct);
@@ -109,8 +109,8 @@ public sealed class KvFakeTests
         batch.MustBeAtomic = false;
         BatchResult result = await fake.Client.BatchAsync(batch, Ct);
 
-        Assert.Equal([BatchPartOutcome.ConditionFailed, BatchPartOutcome.Applied], result.Parts.Select(p => p.Outcome));
-        Assert.Equal("new", await fake.Client.GetTextAsync("z", Ct));
+        Assert.Equal(BatchPartOutcome.ConditionFailed, Assert.Single(result.Parts).Outcome);
+        Assert.False(await fake.Client.ExistsAsync("z", Ct));
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class CancellationTests
         cluster.MuteRegion = 20;
         using var aborted = new CancellationTokenSource();
         Task<BatchResult> batch = client.BatchAsync(new WriteBatch().Put("a", "").Put("z", ""), aborted.Token).AsTask();
-        Task<DeleteRangeResult> range = client.DeleteRangeAsync("", "", aborted.Token).AsTask();
+        Task<DeleteRangeResult> range = client.DeleteRangeAsync(KvRange.All, aborted.Token).AsTask();
 
         // Two writes of each, one of them answered, before anybody cancels.
         await Wait.UntilAsync(() => cluster.RequestCount >= 5 && client.OutstandingCount == 2);

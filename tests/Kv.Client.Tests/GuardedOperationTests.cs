@@ -67,11 +67,11 @@ public sealed class GuardedOperationTests
     }
 
     [Fact]
-    public void Batch_OfWhichOnePartsConditionFailed_TellsWhichWithoutThrowing()
+    public void Batch_WhoseConditionsFailed_TellsWhichWithoutThrowing()
     {
         var rig = new Rig();
         WriteOperation write = rig.Submit(WriteOperation.Batch(
-            new WriteBatch().Put("x", "1").PutIfAbsent("a", "2").CompareAndPut("b", KvExpectation.Revision(3), "4")));
+            new WriteBatch().Put("c", "1").PutIfAbsent("a", "2").CompareAndPut("b", KvExpectation.Revision(3), "4")));
         Reply(rig, 1, rig.Expect(storeId: 1), new WriteResult
         {
             Revision = 9,
@@ -82,40 +82,30 @@ public sealed class GuardedOperationTests
                 new MutationResult(Found) { Index = 1 },
             },
         });
-        rig.ReplyWrite(2, rig.Expect(storeId: 2));
 
         Assert.Null(write.Error);
         BatchResult result = write.ToResult();
-        Assert.False(result.AllApplied);
-        Assert.True(result.MaybeApplied);
-        Assert.Equal(
-            [BatchPartOutcome.ConditionFailed, BatchPartOutcome.Applied], result.Parts.Select(part => part.Outcome));
+        Assert.Equal(BatchPartOutcome.ConditionFailed, Assert.Single(result.Parts).Outcome);
         Assert.Equal(["a", "b"], result.Parts[0].Conflicts.Select(c => ByteString.CopyFrom(c.Key.Span).ToStringUtf8()));
         Assert.Equal([true, false], result.Parts[0].Conflicts.Select(conflict => conflict.CurrentDropped));
         Assert.Equal(4ul, result.Parts[0].Conflicts[1].Current?.Revision);
     }
 
-    [Fact]
-    public void BatchPart_CutAfterTheWholeWasDecided_TakesOnlyItsOwnConflicts()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void BatchWithACondition_WhoseRegionSplits_IsNeverSentInParts(bool isInDoubt)
     {
         var rig = new Rig();
         WriteOperation write = rig.Submit(WriteOperation.Batch(new WriteBatch().PutIfAbsent("a", "1").Put("g", "2")));
         Request whole = rig.Expect(storeId: 1);
-        var error = new RegionError { MaybeApplied = true, EpochNotMatch = new EpochNotMatch() };
+        var error = new RegionError { MaybeApplied = isInDoubt, EpochNotMatch = new EpochNotMatch() };
         error.EpochNotMatch.CurrentRegions.Add(Messages.Route(10, "", "d", leader: 1, version: 2));
         error.EpochNotMatch.CurrentRegions.Add(Messages.Route(11, "d", "m", leader: 3, version: 2));
+
         rig.ReplyError(1, whole, error);
 
-        Request left = rig.Expect(storeId: 1);
-        Request right = rig.Expect(storeId: 3);
-        Assert.Equal((0u, 1u), (left.Write.FirstIndex, right.Write.FirstIndex));
-        Assert.Equal(whole.Write.Identity.Sequence, right.Write.Identity.Sequence);
-        var decided = new WriteResult { Revision = 5, Outcome = WriteOutcome.ConditionFailed, Results = { Found } };
-        Reply(rig, 1, left, decided);
-        Reply(rig, 3, right, decided);
-
-        Assert.Null(write.Error);
-        Assert.Equal([1, 0], write.ToResult().Parts.Select(part => part.Conflicts.Count));
+        Assert.Equal((!isInDoubt, isInDoubt), (write.NeedsTransaction, write.Error is KvUndeterminedException));
     }
 
     [Fact]

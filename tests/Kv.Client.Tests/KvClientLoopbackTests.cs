@@ -83,7 +83,7 @@ public sealed class KvClientLoopbackTests
         Assert.True(deleted is { Finished: true, RegionCount: 2 });
         values = await client.MultiGetAsync(["a", "b", "c", "x", "z"], cancellationToken: Cancelled);
         Assert.Equal(["1", "-", "-", "-", "5"], values.Select(Text));
-        Assert.Equal(2, (await client.DeleteRangeAsync("", "", Cancelled)).RegionCount);
+        Assert.Equal(2, (await client.DeleteRangeAsync(KvRange.All, Cancelled)).RegionCount);
         Assert.False(await client.ExistsAsync("z", cancellationToken: Cancelled));
         Assert.Equal(0, (await client.DeleteRangeAsync("b", "b", Cancelled)).RegionCount);
     }
@@ -101,7 +101,7 @@ public sealed class KvClientLoopbackTests
         cluster.MuteRegion = 20;
 
         var error = await Assert.ThrowsAsync<KvDeleteRangeException>(
-            async () => await client.DeleteRangeAsync("b", "", Cancelled));
+            async () => await client.DeleteRangeAsync(KvRange.From("b"), Cancelled));
 
         Assert.True(error.Result is { RegionCount: 1, Finished: false });
         Assert.Equal("m"u8, error.Result.Next.Span);

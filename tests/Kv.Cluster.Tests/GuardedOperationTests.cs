@@ -69,7 +69,7 @@ public sealed class GuardedOperationTests(ITestOutputHelper output)
             Assert.True(await client.GetSequenceAsync(keys[i], Token) >= end);
         }
 
-        DeleteRangeResult deleted = await client.DeleteRangeAsync("", "", Token);
+        DeleteRangeResult deleted = await client.DeleteRangeAsync(KvRange.All, Token);
         Assert.True(deleted is { Finished: true, RegionCount: 4 });
         Assert.All(await client.MultiGetAsync(keys, cancellationToken: Token), value => Assert.Null(value));
         return;

@@ -117,14 +117,16 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
         (await RunAsync("export", first)).Succeeded();
 
         // The export's own forms differ; what it says is the same bytes, in the order of keys, each once.
-        (byte[] Key, byte[] Value)[] exported = File.ReadLines(first).Select(line => Parse(line, unnamed: "text"))
+        (byte[] Key, byte[] Value)[] exported = File.ReadLines(first)
+            .Where(line => !line.Contains("\"sequence\":", StringComparison.Ordinal))
+            .Select(line => Parse(line, unnamed: "text"))
             .Where(row => row.Key.AsSpan().IndexOf("-exported-"u8) == 1).ToArray();
         Assert.Equal(
             lines.Select(line => Parse(line, unnamed: "hex")).OrderBy(row => row.Key, KeyOrder.Instance).Select(row =>
                 (Hex(row.Key), Hex(row.Value))),
             exported.Select(row => (Hex(row.Key), Hex(row.Value))));
         (await RunAsync("export", first)).FailedWith(1, "first.jsonl", "--resume");
-        (await RunAsync("export", first, "--resume")).Succeeded();
+        (await RunAsync("export", first, "--resume", "--no-snapshot")).Succeeded();
     }
 
     [Fact]

@@ -191,7 +191,7 @@ public sealed class ParserFuzzTests : IDisposable
         {
             File.Delete(path);
             File.WriteAllBytes(path, bytes);
-            return PolicyFile.Read(path);
+            return PolicyFile.Read(path, _ => { });
         }
     }
 

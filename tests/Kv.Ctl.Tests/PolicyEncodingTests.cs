@@ -16,7 +16,7 @@ public sealed class PolicyEncodingTests : IDisposable
     {
         File.WriteAllText(_path, "\n" + policy, Encoding.Latin1);
 
-        CtlException error = Assert.Throws<CtlException>(() => PolicyFile.Read(_path));
+        CtlException error = Assert.Throws<CtlException>(() => PolicyFile.Read(_path, _ => { }));
 
         Assert.Contains($"{_path} {Kv.Base.StrictText.Invalid} (line 2)", error.Message);
     }

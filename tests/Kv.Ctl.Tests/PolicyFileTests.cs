@@ -19,6 +19,8 @@ public sealed class PolicyFileTests : IDisposable
     [InlineData("'r': {'grants': [{'right': 'admin'},\n{'right': 'reed'}]}", "", "$.roles.r.grants[1]: ")]
     [InlineData("'r': {'grants': [{'right': 'read', 'start': 'b', 'end': 'a'}]}", "", "role r has a range")]
     [InlineData("", "'a': {'roles': ['admin',\n'r']}", "user a would have the role 'r'")]
+    [InlineData("'r': {'grants': [{'right': 'read', 'start': 'b', 'end': null}]}", "", "[0].end needs a string")]
+    [InlineData("'r': {'grants': [{'right': 'read', 'prefix': 'b', 'all': true}]}", "", "needs one of these")]
     [InlineData("'r': {}", "", "line 2: $.roles.r lacks 'grants'")]
     [InlineData("'r': {'grants': null}", "", "line 2: $.roles.r.grants needs an array")]
     [InlineData("", "'A': {},\n'a': null", "$.users.a is null")]
@@ -26,25 +28,27 @@ public sealed class PolicyFileTests : IDisposable
     [InlineData("'admin': {'grants': []}", "", "the role 'admin' exists already")]
     public void Error_NamesItsCauseAndItsPlace(string roles, string users, string expected)
     {
-        string message = Assert.Throws<CtlException>(() => WarningsOf(roles, users)).Message;
+        string message = Assert.Throws<CtlException>(() => EmptyBoundsOf(roles, users)).Message;
 
         Assert.Contains(expected, message);
         Assert.DoesNotContain("LineNumber", message);
     }
 
     [Theory]
-    [InlineData("'start': 'p'", 1)]
-    [InlineData("'end': 'p'", 1)]
-    [InlineData("'start': 'p', 'end': ''", 0)]
+    [InlineData("'start': 'p'", 0)]
+    [InlineData("'end': 'p'", 0)]
+    [InlineData("'start': 'p', 'end': ''", 1)]
+    [InlineData("'prefix': 'text:'", 1)]
+    [InlineData("'all': true", 0)]
     [InlineData("'prefix': 'p'", 0)]
-    public void ForgottenBound_GetsAWarning(string keys, int count) =>
-        Assert.Equal(count, WarningsOf($"'r': {{'grants': [{{'right': 'write', {keys}}}]}}", "").Count);
+    public void EmptyBound_IsReported(string keys, int count) =>
+        Assert.Equal(count, EmptyBoundsOf($"'r': {{'grants': [{{'right': 'write', {keys}}}]}}", "").Count);
 
-    private List<string> WarningsOf(string roles, string users)
+    private List<EmptyBoundGrant> EmptyBoundsOf(string roles, string users)
     {
         File.WriteAllText(_file, $"// policy\n{{'roles': {{{roles}}},\n'users': {{{users}}}}}".Replace('\'', '"'));
-        var warnings = new List<string>();
-        PolicyFile.Read(_file, warnings.Add);
-        return warnings;
+        var found = new List<EmptyBoundGrant>();
+        PolicyFile.Read(_file, found.Add);
+        return found;
     }
 }

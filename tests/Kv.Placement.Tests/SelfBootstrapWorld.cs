@@ -96,6 +96,8 @@ internal sealed class SelfBootstrapWorld
         public ulong Cluster =>
             _record.Step == FoundingStep.Committed ? _record.Plan.ClusterId : _joined?.ClusterId ?? 0;
 
+        public void OnOpenBootstrap() => Assert.Fail("no founder of this world needs access control");
+
         public void Crash(bool wipes)
         {
             Pump = null;

@@ -36,4 +36,19 @@ public sealed class MutationKindsTests
             Assert.Equal(row.Takes(MutationFields.TtlMs), read.TtlMs == 8);
         }
     }
+
+    [Theory]
+    [InlineData("0103", false)]
+    [InlineData("0106", true)]
+    public void TouchOfAYear_EndsALease_OnlyInVersion6(string start, bool endsLease)
+    {
+        // Kind and version; an empty identity; one touch of the key 02 01, at revision 9, for 365 days.
+        byte[] command = Convert.FromHexString(
+            start + new string('0', 2 * 19) + "00" + "01" + "0E" + "020201" + "0309" + "80D8C4BD75");
+        var entry = new EntryReader(EntryCodec.EncodeEntry(1, 1, [command]));
+
+        Assert.True(entry.TryRead(out CommandReader reader));
+        Assert.True(reader.TryRead(out CommandMutation read));
+        Assert.Equal((31_536_000_000UL, endsLease), (read.TtlMs, read.EndsLease));
+    }
 }

@@ -18,7 +18,7 @@ public sealed class FoundersTests : IDisposable
     [InlineData("cluster.founders=a:1,b:1,A:1", "different addresses")]
     [InlineData("cluster.founders=127.0.0.1:7400", "is a client address")]
     [InlineData("cluster.founders=a:1 engine=memory", "takes no cluster.founders")]
-    [InlineData("cluster.adminTokenFile=t", "needs cluster.founders")]
+    [InlineData("cluster.adminTokenFile=t cluster.founding=wait", "cluster init --admin")]
     [InlineData(
         "cluster.founders=a:1 cluster.adminTokenFile=t listen.peer=10.0.0.1:1 listen.allowPlaintext=true", "TLS")]
     public void WrongSettings_AreRejected(string settings, string cause) =>

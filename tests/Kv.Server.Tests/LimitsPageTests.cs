@@ -31,7 +31,7 @@ public sealed class LimitsPageTests
         ["Rows that"] = Constant("ScanLimits", "RowsMax"),
         ["Size of those rows"] = Constant("ScanLimits", "BytesMax"),
         ["TTL"] = (long)Limits.TimeToLiveMax.TotalMilliseconds,
-        ["Lease"] = Constant("MutationChecks", "LeaseMsMax"),
+        ["Lease"] = (long)Protocol.StoredValue.LeaseMsMax,
         ["Watch cursor"] = Constant("KvCursor", "CharsMax"),
         ["Watched regions per client"] = Constant("WatchOperation", "ParkedPerStoreMax"),
         ["Watched regions per store"] = Constant("WatchLoop", "PollsMax"),

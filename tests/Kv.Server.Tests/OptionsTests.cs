@@ -115,8 +115,10 @@ public class OptionsTests
     {
         using var folder = new TestFolder();
         string keys = folder["keys.txt"];
-        File.WriteAllText(keys, "M:\nT:System\n\n0x00ff\n");
-        Assert.Equal(3, Read([], "--set", $"cluster.initialSplitKeys=@{keys}").InitialSplitKeys.Count);
+        File.WriteAllText(keys, "M: \n  \n\tT:System\n\n0x00ff\ntext:z \n");
+        Assert.Equal(
+            [[.. "M:"u8], [.. "T:System"u8], [0x00, 0xFF], [.. "z "u8]],
+            Read([], "--set", $"cluster.initialSplitKeys=@{keys}").InitialSplitKeys);
         string file = Write(folder, """{ "cluster": { "initialSplitKeys": ["a", "0x62", "b64:Yw==", "text:0x"] } }""");
         Assert.Equal(
             ["61", "62", "63", "3078"],
@@ -135,7 +137,7 @@ public class OptionsTests
     [InlineData("--listen-client 127.0.0.1:0", "--listen-client cannot be 127.0.0.1:0: allowed is address:port")]
     [InlineData("--listen-client 127.0.0.1:70000", "port from 1 to 65535")]
     [InlineData("--listen-client somewhere:1", "IP address or localhost")]
-    [InlineData("--listen-client 0.0.0.0:7400", "set listen.allowPlaintext to true")]
+    [InlineData("--listen-client 0.0.0.0:7400", "set listen.allowPlaintext and access.allowOpen to true")]
     [InlineData("--set listen.allowPlaintext=true --listen-peer 0.0.0.0:7401",
         "set advertise.peer to the address that others should")]
     [InlineData("--listen-client 127.0.0.1:7401", "listen.client and listen.peer are both 127.0.0.1:7401")]

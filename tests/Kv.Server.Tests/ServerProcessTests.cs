@@ -416,17 +416,39 @@ public class ServerProcessTests
         Assert.Contains("the directory is in use by process", refusal.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task HttpPort_RefusesForeignHostNames()
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("0.0.0.0")]
+    public async Task HttpPort_RejectsForeignHostNames_ExceptInProbes(string listen)
     {
         using var folder = new TestFolder();
-        await using var server = new RunningServer(folder["data"], TestPorts.Addresses(3), "--engine", "memory");
+        string[] addresses = TestPorts.Addresses(3);
+        ServerOptions options = RunningServer.ReadOptions(folder["data"], addresses, "--engine", "memory");
+        await using var server = new RunningServer(options with
+        {
+            ListenHttp = new(System.Net.IPAddress.Parse(listen), options.ListenHttp.Port),
+            AdvertiseHttp = options.HttpAddress,
+            AllowOpen = true,
+            HttpHosts = ["proxy.example"],
+        });
         await server.PutAsync("a", "1");
         using var http = new HttpClient();
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{server.Options.HttpAddress}/status");
-        request.Headers.Host = "rebound.example";
-        using HttpResponseMessage response = await http.SendAsync(request, Token);
-        Assert.Equal(421, (int)response.StatusCode);
+
+        foreach (string path in (string[])["status", "metrics", "dashboard/", "v1/keys/a"])
+        {
+            Assert.Matches("^421 .*http.hosts", await GetAsync(path, "rebound.example"));
+        }
+
+        Assert.StartsWith("200 ", await GetAsync("status", "Proxy.Example:80"));
+        Assert.StartsWith("200 ", await GetAsync("healthz", "rebound.example"));
+
+        async Task<string> GetAsync(string path, string host)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{options.HttpAddress}/{path}");
+            request.Headers.Host = host;
+            using HttpResponseMessage response = await http.SendAsync(request, Token);
+            return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Token)}";
+        }
     }
 
     private static string? ClusterOf(string status) =>

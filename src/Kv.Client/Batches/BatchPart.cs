@@ -1,9 +1,9 @@
 namespace Kv.Client;
 
-/// <summary>The mutations of a batch that went to one region.</summary>
+/// <summary>The mutations of a batch that went to one region, or all those of a batch with a condition.</summary>
 public sealed record BatchPart
 {
-    /// <summary>Gets the region that the part was last sent to; 0 if none was found.</summary>
+    /// <summary>Gets the region that the part was last sent to; 0 if none was found, or it spans several.</summary>
     public required ulong RegionId { get; init; }
 
     /// <summary>Gets the smallest key of the part.</summary>
@@ -20,7 +20,8 @@ public sealed record BatchPart
 
     /// <summary>
     /// Gets the revision of the write; 0 unless <see cref="Outcome"/> is <see cref="BatchPartOutcome.Applied"/> or
-    /// <see cref="BatchPartOutcome.ConditionFailed"/>.
+    /// <see cref="BatchPartOutcome.ConditionFailed"/>. It is also 0 if the part spans several regions, each of which
+    /// has its own revisions.
     /// </summary>
     public ulong Revision { get; init; }
 
@@ -31,8 +32,8 @@ public sealed record BatchPart
 
     /// <summary>
     /// Gets the failed conditions, when <see cref="Outcome"/> is <see cref="BatchPartOutcome.ConditionFailed"/>. The
-    /// list is empty if <see cref="ConflictsDropped"/> is set, or if the region was split and the failed conditions
-    /// belong to another part.
+    /// list is empty if <see cref="ConflictsDropped"/> is set. Of several regions, it has the conditions of the first
+    /// one that reported a failure.
     /// </summary>
     public IReadOnlyList<KvConflict> Conflicts { get; init; } = [];
 

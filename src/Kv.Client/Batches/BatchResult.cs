@@ -2,6 +2,7 @@ namespace Kv.Client;
 
 /// <summary>
 /// The result of a batch, with one part per region. Each part is atomic; there is no order or atomicity between parts.
+/// A batch with a condition always has one part.
 /// </summary>
 public sealed record BatchResult
 {

@@ -5,8 +5,9 @@ using Kv.Protocol.V1;
 namespace Kv.Client;
 
 /// <summary>
-/// Mutations to send together. They take effect in the order in which they were added. Keys and values are copied. This
-/// type is not thread-safe; a batch can be changed or sent again once <c>BatchAsync</c> has returned its task.
+/// Mutations to send together. They take effect in the order in which they were added. With a condition, all take
+/// effect or none, in any regions. Keys and values are copied. This type is not thread-safe; a batch can be changed or
+/// sent again once <c>BatchAsync</c> has returned its task.
 /// </summary>
 public sealed class WriteBatch
 {
@@ -22,8 +23,9 @@ public sealed class WriteBatch
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Gets or sets whether the batch must be atomic. If true, it throws <see cref="KvSeveralRegionsException"/> unless
-    /// all keys are in one region. If false, it is split by region. <see cref="Clear"/> keeps this setting.
+    /// Gets or sets whether the batch must be one write of one region, which watches deliver together. If true, it
+    /// throws <see cref="KvSeveralRegionsException"/> when its keys are in several. <see cref="Clear"/> keeps this
+    /// setting.
     /// </summary>
     public bool MustBeAtomic { get; set; }
 
@@ -51,7 +53,7 @@ public sealed class WriteBatch
 
     /// <summary>
     /// Adds a put on the condition that the key does not exist. Conditions see the earlier mutations of the batch. If
-    /// one fails, no mutation in its region takes effect.
+    /// one fails, nothing takes effect.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
@@ -60,8 +62,8 @@ public sealed class WriteBatch
         Add(MutationKind.PutIfAbsent, key.ToByteString(), value.ToByteString());
 
     /// <summary>
-    /// Adds a put on the condition that the key matches an expectation. If the condition fails, no mutation in its
-    /// region takes effect.
+    /// Adds a put on the condition that the key matches an expectation. If the condition fails, nothing takes
+    /// effect.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
@@ -71,8 +73,8 @@ public sealed class WriteBatch
         Add(MutationKind.CompareAndPut, key.ToByteString(), value.ToByteString(), expected.ToMessage());
 
     /// <summary>
-    /// Adds a delete on the condition that the key matches an expectation. If the condition fails, no mutation in its
-    /// region takes effect.
+    /// Adds a delete on the condition that the key matches an expectation. If the condition fails, nothing takes
+    /// effect.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="expected">The value or revision that the key must have.</param>
@@ -81,21 +83,17 @@ public sealed class WriteBatch
         Add(MutationKind.CompareAndDelete, key.ToByteString(), ByteString.Empty, expected.ToMessage());
 
     /// <summary>
-    /// Adds the condition that a key matches an expectation, without changing the key, and sets
-    /// <see cref="MustBeAtomic"/>. If the condition fails, nothing takes effect.
+    /// Adds the condition that a key matches an expectation, without changing the key. If the condition fails,
+    /// nothing takes effect.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
     /// <returns>This batch, for chaining.</returns>
-    public WriteBatch Require(KvBytes key, KvExpectation expected)
-    {
-        MustBeAtomic = true;
-        return Add(MutationKind.Check, key.ToByteString(), ByteString.Empty, expected.ToMessage());
-    }
+    public WriteBatch Require(KvBytes key, KvExpectation expected) =>
+        Add(MutationKind.Check, key.ToByteString(), ByteString.Empty, expected.ToMessage());
 
     /// <summary>
-    /// Adds the condition that a lock still has this holder, which rejects the late writes of a former holder. The
-    /// batch's keys must be in the lock's region. A common prefix makes that likely, but a split can separate them.
+    /// Adds the condition that a lock still has this holder, which rejects the late writes of a former holder.
     /// </summary>
     /// <param name="held">The held lock.</param>
     /// <returns>This batch, for chaining.</returns>

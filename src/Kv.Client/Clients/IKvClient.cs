@@ -107,11 +107,7 @@ public interface IKvClient
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<WriteReceipt> DeleteAsync(KvBytes key, CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Sets a key if it does not exist, with a TTL of up to 7 days if the options have one. This TTL is a lease: the
-    /// key never expires early, whatever the stores' clocks show, and <c>TouchAsync</c> renews it.
-    /// <see cref="KvLocks"/> builds on this.
-    /// </summary>
+    /// <summary>Sets a key if it does not exist, with the TTL of the options.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <param name="options">Sets the TTL; null = none.</param>
@@ -171,13 +167,14 @@ public interface IKvClient
         KvBytes key, KvBytes value, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Applies a batch. The mutations of one region are atomic; regions are written in parallel, without atomicity
-    /// between them. A failed condition is not an exception: check <see cref="BatchResult.AllApplied"/>.
+    /// Applies a batch. A batch with a condition is atomic, and has the limits of a transaction. A failed condition is
+    /// not an exception: check <see cref="BatchResult.AllApplied"/>. Without a condition, only the mutations of each
+    /// region are atomic.
     /// </summary>
     /// <param name="batch">The mutations.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The outcome of each region's part.</returns>
-    /// <exception cref="KvBatchException">A part of a batch over several regions failed.</exception>
+    /// <exception cref="KvBatchException">A part of a batch without a condition failed.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<BatchResult> BatchAsync(WriteBatch batch, CancellationToken cancellationToken = default);
@@ -224,10 +221,13 @@ public interface IKvClient
     /// Deletes all keys of a range, region by region. The delete is atomic within a region, but not across regions, and
     /// the timeout applies to each region. Sequences are kept.
     /// </summary>
-    /// <param name="range">The key range. An open end has to be given as an empty bound.</param>
+    /// <param name="range">
+    /// The key range. For an open side, use <see cref="KvRange.From"/>, <see cref="KvRange.Before"/> or
+    /// <see cref="KvRange.All"/>.
+    /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The number of regions in which the range was deleted.</returns>
-    /// <exception cref="ArgumentNullException">A bound is null, or was never set.</exception>
+    /// <exception cref="ArgumentException">A bound or the prefix is null or empty.</exception>
     /// <exception cref="KvDeleteRangeException">
     /// Only a part of the range was deleted; the exception says how much.
     /// </exception>

@@ -11,14 +11,16 @@ public sealed partial class KvClient
     public ValueTask<ConditionalReceipt> PutIfAbsentAsync(
         KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
-        Mutation mutation = NewMutation(MutationKind.PutIfAbsent, key, value);
-        if (options?.TimeToLive is { } time)
+        Mutation put = NewMutation(MutationKind.PutIfAbsent, key, value);
+        if (options?.TimeToLive is not { } time)
         {
-            mutation.Kind = MutationKind.PutLease;
-            mutation.TtlMs = TimeToLive.ToMs(time);
+            return RunConditionalAsync(put, cancellationToken);
         }
 
-        return RunConditionalAsync(mutation, cancellationToken);
+        put.TtlMs = TimeToLive.ToMs(time);
+        put.Kind = options.IsLease ? MutationKind.PutLease : MutationKind.PutExpiring;
+        return RunConditionalAsync(
+            options.IsLease ? WriteOperation.Of(put) : WriteOperation.IfAbsent(put), cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -149,10 +151,12 @@ public sealed partial class KvClient
         KvBytes key, long next = 0, CancellationToken cancellationToken = default) =>
         RunSequenceAsync(MutationKind.SequenceReset, key, next, cancellationToken);
 
+    private ValueTask<ConditionalReceipt> RunConditionalAsync(Mutation mutation, CancellationToken cancellationToken) =>
+        RunConditionalAsync(WriteOperation.Of(mutation), cancellationToken);
+
     private async ValueTask<ConditionalReceipt> RunConditionalAsync(
-        Mutation mutation, CancellationToken cancellationToken)
+        WriteOperation write, CancellationToken cancellationToken)
     {
-        var write = WriteOperation.Of(mutation);
         await RunAsync(write, cancellationToken).ConfigureAwait(false);
         MutationResult? result = write.Result;
         return new ConditionalReceipt

@@ -174,7 +174,9 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(batch);
         var write = WriteOperation.Batch(batch);
         await RunAsync(write, cancellationToken).ConfigureAwait(false);
-        return write.ToResult();
+        return write.NeedsTransaction
+            ? await ConditionalBatch.CommitAsync(this, write.Mutations, cancellationToken).ConfigureAwait(false)
+            : write.ToResult();
     }
 
     /// <summary>

@@ -154,7 +154,9 @@ internal sealed partial class ClientPump : Pump, IClientTransportSink
     public void Submit(ClientOperation operation)
     {
         operation.AttachTo(this);
-        if (operation.CheckOnce(Limits.Current) is { } invalid)
+        KvInvalidRequestException? invalid =
+            operation.CheckOnce(Limits.Current) ?? RequestChecks.Reserved(operation.Mutations, _options);
+        if (invalid is not null)
         {
             operation.Complete(invalid);
             return;

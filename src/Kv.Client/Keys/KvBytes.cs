@@ -6,8 +6,8 @@ namespace Kv.Client;
 
 /// <summary>
 /// A key or value, given as bytes or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. Bytes are not copied.
-/// A null string or array, and the default value, are null. Null is rejected as a key, as a value and as a bound of a
-/// range delete. In a read, a null bound is open and a null prefix matches all keys.
+/// A null string or array, and the default value, are null. Null is rejected as a key and as a value. In a read, a null
+/// bound is open and a null prefix matches all keys.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
@@ -58,7 +58,12 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Gets whether there are no bytes.</summary>
     public bool IsEmpty => Memory.IsEmpty;
 
+    /// <summary>The side of a range that its caller has named as open. No other value refers to this memory.</summary>
+    internal static KvBytes Open { get; } = new(new byte[1].AsMemory(0, 0));
+
     internal bool IsNull => _source == Source.Null;
+
+    internal bool IsOpen => Memory.Equals(Open.Memory);
 
     /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(ReadOnlyMemory<byte> memory) => new(memory);

@@ -4,20 +4,32 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// A key range, given as bytes or text. Its bytes must not change while it is in use. A range delete rejects a null
-/// bound, and so the default range.
+/// A key range, given as bytes or text. Its bytes must not change while it is in use. In a read, an empty or null bound
+/// is open. A range delete rejects such a bound, and takes an open side only from <see cref="From"/>,
+/// <see cref="Before"/> or <see cref="All"/>.
 /// </summary>
-/// <param name="Start">The first key, inclusive; empty or null = no lower bound.</param>
-/// <param name="End">The end key, exclusive; empty or null = no upper bound.</param>
+/// <param name="Start">The first key, inclusive.</param>
+/// <param name="End">The end key, exclusive.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
     /// <summary>Gets the range of all keys.</summary>
-    public static KvRange All => new(Array.Empty<byte>(), Array.Empty<byte>());
+    public static KvRange All => new(KvBytes.Open, KvBytes.Open);
+
+    /// <summary>Creates the range from a key to the last key.</summary>
+    /// <param name="start">The first key, inclusive.</param>
+    /// <returns>The range.</returns>
+    public static KvRange From(KvBytes start) => new(start, KvBytes.Open);
+
+    /// <summary>Creates the range of all keys before a key.</summary>
+    /// <param name="end">The end key, exclusive.</param>
+    /// <returns>The range.</returns>
+    public static KvRange Before(KvBytes end) => new(KvBytes.Open, end);
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
-    /// <param name="prefix">The key prefix; empty or null = all keys.</param>
+    /// <param name="prefix">The key prefix. In a read, empty or null = all keys; a range delete rejects both.</param>
     /// <returns>The range.</returns>
-    public static KvRange Prefix(KvBytes prefix) => new(prefix, KeyOrder.PrefixEnd(prefix.Span) ?? []);
+    public static KvRange Prefix(KvBytes prefix) =>
+        KeyOrder.PrefixEnd(prefix.Span) is { } end ? new(prefix, end) : From(prefix);
 
     /// <summary>Creates the range of a single key.</summary>
     /// <param name="key">The key.</param>
@@ -31,16 +43,25 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     public bool Contains(KvBytes key) => key.Span.SequenceCompareTo(Start.Span) >= 0
         && (End.IsEmpty || key.Span.SequenceCompareTo(End.Span) < 0);
 
+    /// <summary>For bounds that the product has computed, in which empty always means open.</summary>
+    internal static KvRange OpenWhereEmpty(KvBytes start, KvBytes end) =>
+        new(start.IsEmpty ? KvBytes.Open : start, end.IsEmpty ? KvBytes.Open : end);
+
     /// <summary>For a delete, which a variable that was never set must not widen.</summary>
     internal void RequireBounds()
     {
-        // Null converts to default memory, which an empty string or array does not.
-        if (Start.Memory.Equals(default) || End.Memory.Equals(default))
+        Require(Start, "start", "the start or prefix");
+        Require(End, "end", "the end");
+
+        static void Require(KvBytes bound, string name, string what)
         {
-            throw new ArgumentNullException(
-                Start.Memory.Equals(default) ? "start" : "end",
-                "a bound or the prefix of a range delete is null or not set; for an open end pass \"\", and to delete "
-                    + "all keys KvRange.All");
+            const string Advice = "for an open side use KvRange.From or KvRange.Before, and for all keys KvRange.All";
+            if (bound is { IsEmpty: true, IsOpen: false })
+            {
+                throw bound.IsNull
+                    ? new ArgumentNullException(name, $"{what} of a range delete is null; {Advice}")
+                    : new ArgumentException($"{what} of a range delete is empty; {Advice}", name);
+            }
         }
     }
 

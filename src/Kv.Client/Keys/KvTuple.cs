@@ -35,6 +35,8 @@ public static class KvTuple
     public static KvRange Range(params object?[]? values)
     {
         byte[] prefix = Pack(values);
-        return new KvRange((byte[])[.. prefix, 0x00], (byte[])[.. prefix, 0xFF]);
+
+        // Without values the start stays empty, so that a range delete rejects it like an empty prefix.
+        return new KvRange(prefix.Length == 0 ? prefix : [.. prefix, 0x00], (byte[])[.. prefix, 0xFF]);
     }
 }

@@ -58,6 +58,9 @@ public sealed record KvClientOptions
     /// <summary>Its writes pass a read-only cluster.</summary>
     internal bool IsStandbyService { get; init; }
 
+    /// <summary>It may write the <see cref="Protocol.ReservedKeys"/>, as a standby's services may too.</summary>
+    internal bool IsRestore { get; init; }
+
     /// <summary>Null while nobody has asked for <see cref="Sites"/>, so that options without any are equal.</summary>
     internal List<KvSiteOptions>? SitesHeld { get; set; }
 

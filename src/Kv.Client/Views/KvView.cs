@@ -37,7 +37,8 @@ public sealed class KvView : IAsyncDisposable
         Regions =
         [
             .. parts.Select(static part => new KvViewRegion(
-                part.Region.Id, new KvRange(part.Start, part.End), part.Revision, ViewReader.TimeOf(part.RegionTime))
+                part.Region.Id, KvRange.OpenWhereEmpty(part.Start, part.End), part.Revision,
+                ViewReader.TimeOf(part.RegionTime))
             {
                 DataVersion = part.DataVersion,
             }),

@@ -103,13 +103,14 @@ internal static class AccessCommands
         };
         runner.Attach(command, (context, cancellationToken) =>
         {
-            AccessPolicy wanted = PolicyFile.Read(context.Parsed.GetRequiredValue(file), context.Warn);
+            List<EmptyBoundGrant> doubtful = [];
+            AccessPolicy wanted = PolicyFile.Read(context.Parsed.GetRequiredValue(file), doubtful.Add);
             return PolicyEdit.RunAsync(context, Replace, cancellationToken);
 
             void Replace(PolicyEdit edit)
             {
                 edit.Request.DryRun = edit.Parsed.GetValue(dryRun);
-                WarnOfNewGrantsOnAllKeys(edit, wanted);
+                doubtful.ForEach(grant => RequireGrantedAlready(edit.Policy, grant));
                 edit.Request.Policy = new(wanted) { Version = edit.Policy.Version, Mode = edit.Policy.Mode };
                 foreach (AccessUser user in edit.Request.Policy.Users)
                 {
@@ -120,18 +121,14 @@ internal static class AccessCommands
         return command;
     }
 
-    /// <summary>An empty variable in a template gives an empty prefix, which an export also writes.</summary>
-    private static void WarnOfNewGrantsOnAllKeys(PolicyEdit edit, AccessPolicy wanted)
+    /// <summary>An empty string must not widen a role. It widens nothing if the role has that very grant.</summary>
+    private static void RequireGrantedAlready(AccessPolicy present, EmptyBoundGrant doubtful)
     {
-        foreach (AccessRole role in wanted.Roles)
+        if (!present.Roles.Any(role => role.Name == doubtful.Role && role.Grants.Contains(doubtful.Grant)))
         {
-            AccessRole present = edit.Policy.Roles.FirstOrDefault(one => one.Name == role.Name) ?? new AccessRole();
-            foreach (AccessGrant grant in role.Grants.Except(present.Grants))
-            {
-                edit.WarnIf(
-                    Need.IsOnKeys(grant.Right) && grant.StartKey.IsEmpty && grant.EndKey.IsEmpty,
-                    $"role {role.Name} gets {Need.NameOf(grant.Right)} on all keys, by an empty prefix or range");
-            }
+            throw CtlException.Usage(
+                $"{doubtful.Place} has an empty prefix or bound, which would give role {doubtful.Role} "
+                    + $"{Need.Of(doubtful.Grant)}; give it a value, leave out an open side, or write \"all\": true");
         }
     }
 

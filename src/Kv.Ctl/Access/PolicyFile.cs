@@ -20,9 +20,11 @@ internal static class PolicyFile
     private static readonly JsonDocumentOptions Lenient =
         new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
-    public static string Write(AccessPolicy policy) => PolicyJson.Write(policy);
+    public static string Write(AccessPolicy policy) => WriteFile(policy);
 
-    public static AccessPolicy Read(string path, Action<string>? warn = null)
+    /// <param name="path">A policy file, or a backup's manifest.</param>
+    /// <param name="onEmptyBound">Gets each grant of a policy file that has an empty bound or prefix.</param>
+    public static AccessPolicy Read(string path, Action<EmptyBoundGrant> onEmptyBound)
     {
         bool isManifest = false;
         try
@@ -45,7 +47,7 @@ internal static class PolicyFile
             Content content = Given("$", isManifest
                 ? root.Deserialize(Json.Default.Content)
                 : JsonSerializer.Deserialize(text, Json.Default.Content));
-            AccessPolicy policy = Of(content, warn);
+            AccessPolicy policy = Of(content, isManifest ? null : onEmptyBound);
             return WhyInvalid(policy) is { } why ? throw CtlException.Failure($"{path}: {why}") : policy;
         }
         catch (InvalidDataException e)
@@ -91,7 +93,7 @@ internal static class PolicyFile
         {
             { Length: <= 3 } or [.., "grants", _] => "an object",
             [.., "requests_per_second" or "bytes_per_second" or "watches"] => "an integer from 0, without quotes",
-            [.., "audit"] => "true or false",
+            [.., "audit" or "all"] => "true or false",
             [.., "grants" or "roles" or "certificates"] => "an array",
             _ => "a string",
         };
@@ -100,9 +102,9 @@ internal static class PolicyFile
 
     private static T Given<T>(string place, T? value) => value ?? throw new FormatException($"{place} is null");
 
-    private static AccessPolicy Of(Content content, Action<string>? warn) => new()
+    private static AccessPolicy Of(Content content, Action<EmptyBoundGrant>? onEmpty) => new()
     {
-        Roles = { content.Roles.Select(role => Of(role.Key, Given($"$.roles.{role.Key}", role.Value), warn)) },
+        Roles = { content.Roles.Select(role => Of(role.Key, Given($"$.roles.{role.Key}", role.Value), onEmpty)) },
         Users = { content.Users.Select(static user => Of(user.Key, Given($"$.users.{user.Key}", user.Value))) },
     };
 
@@ -118,7 +120,7 @@ internal static class PolicyFile
                 .FirstOrDefault(static why => why is not null);
     }
 
-    private static AccessRole Of(string name, Role role, Action<string>? warn)
+    private static AccessRole Of(string name, Role role, Action<EmptyBoundGrant>? onEmpty)
     {
         var result = new AccessRole { Name = name, Audit = role.Audit };
         foreach (Grant? grant in role.Grants)
@@ -134,10 +136,10 @@ internal static class PolicyFile
                 throw new FormatException($"{place}: {e.Message}", e);
             }
 
-            if (grant is { Start: null, End: not null } or { Start: not null, End: null })
+            string?[] keys = Need.IsOnKeys(result.Grants[^1].Right) ? [given.Prefix, given.Start, given.End] : [];
+            if (keys.OfType<string>().Any(static key => ByteText.Parse(key) is []))
             {
-                warn?.Invoke($"a grant lacks its start or its end, so role {name} gets {Need.Of(result.Grants[^1])}; "
-                    + "write \"\" for an open bound");
+                onEmpty?.Invoke(new EmptyBoundGrant(place, name, result.Grants[^1]));
             }
         }
 
@@ -157,9 +159,16 @@ internal static class PolicyFile
     private static AccessGrant Of(Grant grant) =>
         !RoleCommands.Rights.TryGetValue(grant.Right, out AccessRight right)
             ? throw new FormatException($"'{grant.Right}' is not one of {string.Join(", ", RoleCommands.Rights.Keys)}")
-        : Need.IsOnKeys(right) && grant.Prefix is null == (grant.Start ?? grant.End) is null
-            ? throw new FormatException($"a grant of {grant.Right} needs either a prefix, or a start and an end")
+        : Need.IsOnKeys(right) && CountForms(grant) != 1
+            ? throw new FormatException(
+                $"a grant of {grant.Right} needs one of these: a prefix; a start, an end or both; \"all\": true")
         : RoleCommands.GrantOf(right, grant.Prefix is { } prefix
             ? ScanRange.OfPrefix(ByteText.Parse(prefix))
             : new ScanRange(ByteText.Parse(grant.Start ?? ""), ByteText.Parse(grant.End ?? "")));
+
+    private static int CountForms(Grant grant) =>
+        (grant.Prefix is null ? 0 : 1) + ((grant.Start ?? grant.End) is null ? 0 : 1) + (grant.All ? 1 : 0);
 }
+
+/// <summary>A grant whose range is open because of an empty string, as an unset variable of a template gives.</summary>
+internal sealed record EmptyBoundGrant(string Place, string Role, AccessGrant Grant);

@@ -48,14 +48,13 @@ internal static class RoleCommands
     {
         var right = new Argument<string>("right") { Description = "The right." };
         var all = new Option<bool>("--all") { Description = "Selects all keys." };
-        var range = new RangeOptions();
+        var range = new RangeOptions { RejectsEmpty = true };
         command.Add(name);
         command.Add(right.OneOf([.. Rights.Keys]));
         command.Add(all);
         range.AddTo(command);
         return PolicyEdit.Editing(runner, command, edit =>
         {
-            // An empty variable in a script must not grant all keys.
             AccessGrant grant = GrantOf(Rights[edit.Parsed.GetRequiredValue(right)], range.Range(edit.Parsed));
             bool isAll = grant.StartKey.IsEmpty && grant.EndKey.IsEmpty;
             if (Need.IsOnKeys(grant.Right) && isAll != edit.Parsed.GetValue(all))
@@ -79,9 +78,6 @@ internal static class RoleCommands
     private static void Grant(PolicyEdit edit, string name, AccessGrant grant)
     {
         AccessRole role = edit.Role(name, creates: true);
-        edit.WarnIf(
-            grant.StartKey.IsEmpty != grant.EndKey.IsEmpty,
-            $"the range has only one bound, so role {name} gets {Need.Of(grant)}");
         role.Grants.Add(role.Grants.Contains(grant) ? [] : [grant]);
     }
 

@@ -36,7 +36,9 @@ internal static class BundleCommand
 
             var missing = new List<string>();
             Dictionary<string, string> files = await CollectAsync(context, missing, cancellationToken);
-            await using (ZipArchive zip = await ZipFile.OpenAsync(path, ZipArchiveMode.Create, cancellationToken))
+            await using (FileStream output = Os.ThisSystem.Files.OpenClosed(
+                path, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write }))
+            await using (var zip = new ZipArchive(output, ZipArchiveMode.Create))
             {
                 foreach ((string name, string text) in files)
                 {

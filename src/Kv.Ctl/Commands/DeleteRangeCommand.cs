@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Ctl.Output;
+using Kv.Ctl.Text;
 using Kv.Engine.Files;
 using Kv.Recovery.Backup;
 using Kv.Recovery.Backup.Partial;
 using Kv.Recovery.Data;
-using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -16,9 +16,9 @@ internal static class DeleteRangeCommand
 
     public static Command Build(CommandRunner runner)
     {
-        var range = new RangeOptions();
+        var range = new RangeOptions { RejectsEmpty = true };
         var yes = new Option<bool>("--yes", "-y") { Description = "Confirms the delete." };
-        var all = new Option<bool>("--all") { Description = "Deletes all keys." };
+        var all = new Option<bool>("--all") { Description = "Selects all keys." };
         Option<bool> dryRun = CommandArguments.DryRun("Counts the keys in the range, and deletes nothing.");
         var save = new Option<string?>("--save")
         {
@@ -43,7 +43,7 @@ internal static class DeleteRangeCommand
             {
                 result.AddError("delete-range needs --prefix, --start or --end; to delete every key give --all");
             }
-            else if (isRange && !result.GetValue(yes) && !result.GetValue(dryRun))
+            else if (!result.GetValue(yes) && !result.GetValue(dryRun))
             {
                 result.AddError(
                     "delete-range deletes permanently: check with --dry-run first, then add --yes; --save DIR keeps "
@@ -52,7 +52,7 @@ internal static class DeleteRangeCommand
         });
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            ScanRange wanted = ReadRange(range, context, context.Parsed.GetValue(all));
+            ScanRange wanted = range.Range(context.Parsed);
             string? folder = context.Parsed.GetValue(save);
             if (folder is not null)
             {
@@ -77,25 +77,6 @@ internal static class DeleteRangeCommand
         return command;
     }
 
-    /// <summary>Rejects a range that empty arguments have widened to all keys, and warns of one empty bound.</summary>
-    private static ScanRange ReadRange(RangeOptions range, CommandContext context, bool isAllMeant)
-    {
-        ScanRange wanted = range.Range(context.Parsed);
-        if (wanted is { Start.Length: 0, End: null } && !isAllMeant)
-        {
-            throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
-        }
-
-        if (range.FindBlankBound(context.Parsed.CommandResult) is { } bound)
-        {
-            context.Warn(
-                $"{bound} is empty, so the range is open on that side; to avoid this warning, leave it out or write "
-                    + $"{bound} {ByteText.TextPrefix}");
-        }
-
-        return wanted;
-    }
-
     private static async Task<Report> SaveAsync(
         CommandContext context, IKvData data, ScanRange range, string folder, CancellationToken cancellationToken)
     {
@@ -105,7 +86,7 @@ internal static class DeleteRangeCommand
         string[] undo = ["kvctl", "restore", Path.GetFullPath(folder), "--missing", .. context.Connection.GivenOptions];
         return new Report()
             .Fact("saved keys", "saved_keys", Cell.Of((ulong)saved.RowCount))
-            .Fact("undo with", "undo", Cell.Of(string.Join(' ', undo.Select(ShellWord))));
+            .Fact("undo with", "undo", Cell.Of(string.Join(' ', undo.Select(ShellWords.Quote))));
     }
 
     /// <summary>The undo needs the right to write, which does not come with the right to delete a range.</summary>
@@ -128,11 +109,6 @@ internal static class DeleteRangeCommand
             context.Warn($"{denied.Message}; only a user with that right can undo this delete");
         }
     }
-
-    private static string ShellWord(string path) =>
-        path.All(static letter => char.IsAsciiLetterOrDigit(letter) || "/._-:,".Contains(letter))
-            ? path
-            : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private static async Task<Report> CountAsync(IKvData data, ScanRange range, CancellationToken cancellationToken)
     {

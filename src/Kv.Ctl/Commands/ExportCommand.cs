@@ -1,109 +1,50 @@
 using System.CommandLine;
 using Kv.Base;
+using Kv.Client;
 using Kv.Ctl.Output;
 using Kv.Ctl.Transfer;
+using Kv.Protocol;
+using Kv.Recovery.Backup;
 using Kv.Recovery.Data;
 using Kv.Recovery.Text;
 using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Commands;
 
-internal static class ExportCommand
+internal sealed class ExportCommand
 {
     private const string ToOutput = "-";
 
-    public static Command Build(CommandRunner runner)
+    private readonly Argument<string> _path = new("file")
     {
-        var path = new Argument<string>("file")
-        {
-            Description =
-                """The output file, for JSON lines {"key":"…","value":"…"} in key order; - is standard output.""",
-        };
-        var range = new RangeOptions();
-        Option<int> concurrency = CommandArguments.Concurrency(preset: 4, max: 64, "Regions scanned at a time");
-        var resume = new Option<bool>("--resume") { Description = "Resumes after the last key in the file." };
-        var overwrite = new Option<bool>("--overwrite") { Description = "Replaces the file when it exists." };
-        var sequences = new Option<bool>("--sequences")
-        {
-            Description = "Also exports sequences.",
-        };
-        var command = new Command(
-            "export", "Writes keys and values to a file.") { path, concurrency, resume, overwrite, sequences };
-        range.AddTo(command);
-        command.Validators.Add(result =>
-        {
-            if (result.GetValue(resume) && result.GetValue(overwrite))
-            {
-                result.AddError("--resume and --overwrite exclude each other");
-            }
-            else if (result.GetValue(resume) && result.GetValue(path) == ToOutput)
-            {
-                result.AddError("--resume needs a file: standard output cannot be read back");
-            }
-        });
-        runner.Attach(command, (context, cancellationToken) => RunAsync(
-            context,
-            context.Parsed.GetRequiredValue(path),
-            range.Range(context.Parsed),
-            context.Parsed.GetValue(concurrency),
-            context.Parsed.GetValue(resume),
-            context.Parsed.GetValue(overwrite),
-            context.Parsed.GetValue(sequences),
-            cancellationToken));
-        return command;
-    }
+        Description = """The output file, for JSON lines {"key":"…","value":"…"} in key order; - is standard output.""",
+    };
 
-    private static async Task<int> RunAsync(
-        CommandContext context, string path, ScanRange range, int concurrency, bool resume, bool overwrite,
-        bool sequences, CancellationToken cancellationToken)
+    private readonly RangeOptions _range = new() { RejectsEmpty = true };
+
+    private readonly Option<int> _concurrency =
+        CommandArguments.Concurrency(preset: 4, max: 64, "Regions read at a time");
+
+    private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Replaces the file when it exists." };
+
+    private readonly Option<bool> _noSnapshot = new("--no-snapshot")
     {
-        CtlEnvironment environment = context.Environment;
-        await environment.Output.FlushAsync(cancellationToken);
-        await using IKvData data = await context.OpenDataAsync(cancellationToken);
-        byte[]? lastKey = null;
-        Stream output = path switch
-        {
-            ToOutput => environment.OutputBytes,
-            _ when resume => ExportFile.Resume(path, out lastKey),
-            _ => ExportFile.Create(path, overwrite),
-        };
-        try
-        {
-            range = lastKey is null ? range : GoOnBehind(lastKey, range, path);
-            var counters = new TransferCounters();
-            TimeProvider clock = TimeProvider.System;
-            long start = clock.GetTimestamp();
-            var runner = new ExportRunner(data, concurrency, counters) { WithSequences = sequences };
-            long count = await TransferDisplay.RunAsync(
-                "exporting", counters, environment.Error, environment.IsErrorTerminal, clock,
-                () => runner.RunAsync(range, output, cancellationToken));
-            TimeSpan time = clock.GetElapsedTime(start);
-            if (!sequences)
-            {
-                await environment.Error.WriteLineAsync("sequences are left out; --sequences writes them too");
-            }
+        Description = "Reads each page at its own moment, without sequences. It needs only the right read.",
+    };
 
-            Report report = new Report()
-                .Fact("exported", "exported", Cell.Of((ulong)count))
-                .Fact("went on behind", "resumed_behind", lastKey is null ? Cell.None : Cell.Key(lastKey))
-                .Fact("key and value bytes", "bytes", Cell.Bytes((ulong)counters.Bytes))
-                .Fact("time", "ms", Cell.Ms((ulong)time.TotalMilliseconds));
+    private readonly Option<bool> _resume = new("--resume")
+    {
+        Description = "With --no-snapshot, resumes after the last key in the file.",
+    };
 
-            // Standard output is the export itself.
-            TextWriter messages = path == ToOutput ? environment.Error : environment.Output;
-            ReportPrinter.Print(report, context.Format, messages, isTerminal: false);
-            return ExitCode.Success;
-        }
-        finally
-        {
-            if (path != ToOutput)
-            {
-                await output.DisposeAsync();
-            }
-        }
-    }
+    private readonly Option<bool> _sequences = new("--sequences")
+    {
+        Description = "With --no-snapshot, exports sequences too, which needs the right view.",
+    };
 
-    private static ScanRange GoOnBehind(byte[] lastKey, ScanRange range, string path)
+    public static Command Build(CommandRunner runner) => new ExportCommand().Attach(runner);
+
+    private static ScanRange ContinueAfter(byte[] lastKey, ScanRange range, string path)
     {
         bool isInside = KeyOrder.Instance.Compare(lastKey, range.Start) >= 0
             && (range.End is null || KeyOrder.Instance.Compare(lastKey, range.End) < 0);
@@ -112,5 +53,112 @@ internal static class ExportCommand
             : throw CtlException.Failure(
                 $"the last key of {path}, {ByteText.Format(lastKey)}, is outside the range asked for; give the same "
                     + "range as before, or another file");
+    }
+
+    private Command Attach(CommandRunner runner)
+    {
+        var command = new Command("export", "Writes keys, values, TTLs and sequences to a file, as of one moment.")
+        {
+            _path, _concurrency, _overwrite, _noSnapshot, _resume, _sequences,
+        };
+        _range.AddTo(command);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(_resume) && result.GetValue(_overwrite))
+            {
+                result.AddError("--resume and --overwrite exclude each other");
+            }
+            else if (result.GetValue(_resume) && result.GetValue(_path) == ToOutput)
+            {
+                result.AddError("--resume needs a file: standard output cannot be read back");
+            }
+        });
+        runner.Attach(command, RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        ParseResult parsed = context.Parsed;
+        string path = parsed.GetRequiredValue(_path);
+        ScanRange range = _range.Range(parsed);
+        await context.Environment.Output.FlushAsync(cancellationToken);
+        await using IKvData data = await context.OpenDataAsync(cancellationToken);
+        byte[]? lastKey = null;
+        await using FileStream? resumed = parsed.GetValue(_resume) ? ExportFile.Resume(path, out lastKey) : null;
+        if (lastKey is not null && !parsed.GetValue(_noSnapshot))
+        {
+            throw CtlException.Usage(
+                $"{path} has rows of an earlier moment; give --overwrite instead of --resume to export one moment, or "
+                    + "add --no-snapshot to continue after them");
+        }
+
+        range = lastKey is null ? range : ContinueAfter(lastKey, range, path);
+        var counters = new TransferCounters();
+        long start = TimeProvider.System.GetTimestamp();
+
+        // The file is replaced only once the rows can be read.
+        await using IRowSource rows = await OpenRowsAsync(parsed, data, range, counters, cancellationToken);
+        await using FileStream? created =
+            resumed is null && path != ToOutput ? ExportFile.Create(path, parsed.GetValue(_overwrite)) : null;
+        var runner = new ExportRunner(rows, parsed.GetValue(_concurrency), counters);
+        long count = await WriteAsync(
+            context.Environment, counters,
+            () => runner.RunAsync(range, resumed ?? created ?? context.Environment.OutputBytes, cancellationToken));
+        if (runner.ReservedCount > 0)
+        {
+            await context.Environment.Error.WriteLineAsync(
+                $"left out {QuantityText.Of(runner.ReservedCount, "key", "keys")} that kvctl reserves: "
+                    + $"{ReservedKeys.Restore}, and those below {ReservedKeys.StandbyPrefix}");
+        }
+
+        Report report = new Report()
+            .Fact("exported", "exported", Cell.Of((ulong)count))
+            .Fact("resumed after", "resumed_behind", lastKey is null ? Cell.None : Cell.Key(lastKey))
+            .Fact("key and value bytes", "bytes", Cell.Bytes((ulong)counters.Bytes))
+            .Fact("time", "ms", Cell.Ms((ulong)TimeProvider.System.GetElapsedTime(start).TotalMilliseconds));
+
+        // Standard output is the export itself.
+        TextWriter messages = path == ToOutput ? context.Environment.Error : context.Environment.Output;
+        ReportPrinter.Print(report, context.Format, messages, isTerminal: false);
+        return ExitCode.Success;
+    }
+
+    private async Task<IRowSource> OpenRowsAsync(
+        ParseResult parsed, IKvData data, ScanRange range, TransferCounters counters,
+        CancellationToken cancellationToken)
+    {
+        bool isSnapshot = !parsed.GetValue(_noSnapshot);
+        if (range.IsEmpty || (!isSnapshot && !parsed.GetValue(_sequences)))
+        {
+            return new ScannedRows(data, await data.RegionStartsAsync(range, cancellationToken));
+        }
+
+        try
+        {
+            return await data.OpenViewAsync(range, isPerRegion: !isSnapshot, counters, cancellationToken);
+        }
+        catch (KvException cause) when (isSnapshot && cause is not KvReadOnlyException)
+        {
+            CtlException known = CtlFailures.Explain(cause);
+            throw new CtlException(
+                known.ExitCode,
+                $"the export cannot open a snapshot: {known.Message}; --no-snapshot exports without one",
+                cause);
+        }
+    }
+
+    private static async Task<long> WriteAsync(
+        CtlEnvironment environment, TransferCounters counters, Func<Task<long>> write)
+    {
+        try
+        {
+            return await TransferDisplay.RunAsync(
+                "exporting", counters, environment.Error, environment.IsErrorTerminal, TimeProvider.System, write);
+        }
+        catch (ObjectDisposedException cause) when (cause.ObjectName == typeof(KvView).FullName)
+        {
+            throw ProgressingView.Stalled(cause);
+        }
     }
 }

@@ -15,7 +15,8 @@ internal static class ImportCommand
     {
         var path = new Argument<string>("file")
         {
-            Description = """JSON lines {"key":"…","value":"…"}, an array of them, or CSV; - is standard input.""",
+            Description = """JSON lines {"key":"…","value":"…"}, an array of them, CSV, or the output of """
+                + "'etcdctl get -w json' or 'consul kv export'; - is standard input.",
         };
         Option<int> concurrency = CommandArguments.Concurrency(preset: 64, max: 4096, "Writes in flight at a time");
         var resume = new Option<string?>("--resume")
@@ -35,6 +36,11 @@ internal static class ImportCommand
                 _ => throw new FormatException($"'{text}' is not a notation: use text or kvctl"),
             }),
         };
+        Option<CsvQuotes> quotes = Quotes();
+        var dropTtl = new Option<bool>("--drop-ttl")
+        {
+            Description = "Imports keys as permanent whose rows have another program's TTL or lease.",
+        };
         Option<string?> keyField = Field("key");
         Option<string?> valueField = Field("value");
         Option<bool> dryRun = CommandArguments.DryRun(
@@ -42,7 +48,7 @@ internal static class ImportCommand
         var command = new Command(
             "import", "Imports the rows of a file. Bad lines are skipped, and fail the command at the end.")
         {
-            path, concurrency, resume, notation, keyField, valueField, dryRun,
+            path, concurrency, resume, notation, quotes, keyField, valueField, dropTtl, dryRun,
         };
         runner.Attach(command, (context, cancellationToken) => RunAsync(
             context,
@@ -55,12 +61,27 @@ internal static class ImportCommand
                 Concurrency = context.Parsed.GetValue(concurrency),
                 CheckpointPath = context.Parsed.GetValue(resume),
                 Notation = context.Parsed.GetValue(notation),
+                Quotes = context.Parsed.GetValue(quotes),
+                DropsTtl = context.Parsed.GetValue(dropTtl),
                 Fields = FieldsOf(context.Parsed.GetValue(keyField), context.Parsed.GetValue(valueField)),
                 IsDryRun = context.Parsed.GetValue(dryRun),
             },
             cancellationToken));
         return command;
     }
+
+    private static Option<CsvQuotes> Quotes() => new("--quotes")
+    {
+        Description = "How to read double quotes in CSV. csv: they enclose fields; none: they are data (default: csv, "
+            + "but stop at quoted lines that look like rows).",
+        HelpName = "csv|none",
+        CustomParser = result => CommandArguments.Parse(result, static text => Choices.Plain(text) switch
+        {
+            "csv" => CsvQuotes.Csv,
+            "none" => CsvQuotes.None,
+            _ => throw new FormatException($"'{text}' is not a kind of quoting: use csv or none"),
+        }),
+    };
 
     private static Option<string?> Field(string part) => new($"--{part}-field")
     {

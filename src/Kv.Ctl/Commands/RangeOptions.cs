@@ -17,6 +17,9 @@ internal sealed class RangeOptions
 
     public Option<byte[]?> End { get; } = CommandArguments.KeyOption("--end", "The end key (exclusive).");
 
+    /// <summary>Whether an empty argument is an error, since an unset variable would widen the range.</summary>
+    public bool RejectsEmpty { get; init; }
+
     /// <summary>Tables show an open bound as a word, which is a valid key too.</summary>
     public static void WarnOfPastedOpenBound(CommandContext context)
     {
@@ -40,7 +43,14 @@ internal sealed class RangeOptions
         {
             byte[]? start = CommandArguments.KeyOrNull(result, Start);
             byte[]? end = CommandArguments.KeyOrNull(result, End);
-            if (CommandArguments.KeyOrNull(result, Prefix) is not null && (start is not null || end is not null))
+            if (RejectsEmpty && FindEmpty(result) is { } empty)
+            {
+                bool hasAll = command.Options.Any(static option => option.Name == "--all");
+                result.AddError(
+                    $"{empty} is empty, as after a variable that is not set; give it a value, or leave it out"
+                        + (hasAll ? " (--all selects every key)" : ""));
+            }
+            else if (CommandArguments.KeyOrNull(result, Prefix) is not null && (start is not null || end is not null))
             {
                 result.AddError("--prefix is a range of its own; leave out --start and --end");
             }
@@ -59,10 +69,6 @@ internal sealed class RangeOptions
         result.GetResult(Prefix) is { Implicit: false } || result.GetResult(Start) is { Implicit: false }
             || result.GetResult(End) is { Implicit: false };
 
-    /// <summary>The name of a bound whose argument has no characters; null = there is none.</summary>
-    public string? FindBlankBound(CommandResult result) =>
-        new[] { Start, End }.FirstOrDefault(bound => result.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
-
     public ScanRange Range(ParseResult parsed)
     {
         if (CommandArguments.KeyOrNull(parsed.CommandResult, Prefix) is { } prefix)
@@ -75,4 +81,7 @@ internal sealed class RangeOptions
         return new ScanRange(
             CommandArguments.KeyOrNull(parsed.CommandResult, Start) ?? [], end is { Length: > 0 } ? end : null);
     }
+
+    private string? FindEmpty(CommandResult result) =>
+        new[] { Prefix, Start, End }.FirstOrDefault(option => CommandArguments.KeyOrNull(result, option) is [])?.Name;
 }

@@ -91,6 +91,7 @@ internal static class RestoreCommand
     private static async Task<int> RestoreAllAsync(
         CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
     {
+        context = context with { Connection = context.Connection with { IsRestore = true } };
         BackupOutput output = BackupCommands.OutputOf(context);
         bool isDryRun = context.Parsed.GetValue(options.DryRun);
         long? advance = context.Parsed.GetValue(options.AdvanceSequences);

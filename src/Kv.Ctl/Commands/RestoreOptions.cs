@@ -21,6 +21,7 @@ internal sealed class RestoreOptions
 
     public RangeOptions Keys { get; } = new()
     {
+        RejectsEmpty = true,
         Prefix = { Description = "Restores only the keys with this prefix, into a live cluster." },
         Start = { Description = "Restores only the keys from this one (inclusive), into a live cluster." },
         End = { Description = "Restores only the keys before this one, into a live cluster." },
@@ -48,7 +49,8 @@ internal sealed class RestoreOptions
 
     public Option<long?> AdvanceSequences { get; } = new("--advance-sequences")
     {
-        Description = "Adds this to every sequence, so that numbers allocated after the backup do not repeat.",
+        Description = "Adds this to every sequence of a full restore, so that numbers allocated after the backup do "
+            + "not repeat (default: 1000000).",
         HelpName = "n",
         CustomParser = static result => CommandArguments.Parse<long?>(
             result, static text => CommandArguments.Number(text, 0, long.MaxValue)),
@@ -113,15 +115,9 @@ internal sealed class RestoreOptions
             return "--missing keeps the keys that the cluster has, and --replace overwrites them; give one of the two";
         }
 
-        // An unset variable of a script must not turn one tenant's restore into the whole cluster's.
-        if (CommandArguments.KeyOrNull(result, Keys.Prefix) is [] || CommandArguments.KeyOrNull(result, To) is [])
+        if (CommandArguments.KeyOrNull(result, To) is [])
         {
-            return "an empty --prefix or --to is every key; to restore every key, leave both out";
-        }
-
-        if (Keys.FindBlankBound(result) is { } bound)
-        {
-            return $"{bound} is empty; for a range that is open on that side, leave it out";
+            return "--to is empty, as after a variable that is not set; give it a value, or leave it out";
         }
 
         if (CommandArguments.KeyOrNull(result, Keys.End) is [_, ..] end

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.CommandLine;
 using System.Text;
 using Kv.Ctl.Output;
+using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Recovery.Data;
 using Kv.Recovery.Text;
@@ -75,9 +76,7 @@ internal static class ScanCommand
             {
                 context.Print(new Report().List(list));
                 await context.Environment.Error.WriteLineAsync(
-                    "there are more rows; continue with "
-                        + $"{(range.Reverse ? "a lower --end" : "--start " + ByteText.Format(row.Key.Span))}, or raise "
-                        + "--limit");
+                    $"there are more rows; raise --limit, or continue with {RestOf(range, row.Key.Span)} as the range");
                 return;
             }
 
@@ -85,6 +84,17 @@ internal static class ScanCommand
         }
 
         context.Print(new Report().List(list));
+    }
+
+    /// <summary>The options for the rows from this key on. A prefix becomes its two bounds.</summary>
+    private static string RestOf(ScanRange range, ReadOnlySpan<byte> next)
+    {
+        ScanRange rest = range.Reverse
+            ? range with { End = ScanRange.Successor(next.ToArray()) }
+            : range with { Start = next.ToArray() };
+        string start = rest.Start.Length == 0 ? "" : $"--start {ShellWords.Quote(ByteText.Format(rest.Start))}";
+        string end = rest.End is null ? "" : $"--end {ShellWords.Quote(ByteText.Format(rest.End))}";
+        return $"{start} {end}".Trim();
     }
 
     private static async Task PrintLinesAsync(

@@ -53,7 +53,7 @@ internal sealed class StandbyInitCommand
         HelpName = "n",
         CustomParser = static result =>
             CommandArguments.Parse(result, static text => CommandArguments.Number(text, 0L, 1L << 60)),
-        DefaultValueFactory = static _ => 1_000_000,
+        DefaultValueFactory = static _ => Protocol.SequenceGap.Default,
     };
 
     public static Command Build(CommandRunner runner)

@@ -111,8 +111,6 @@ internal static class UnsafeCommands
                     + "command again");
         }
 
-        WarnOfHoles(context, plan);
-
         if (done.Count == 0)
         {
             string repair = plan.Holes.Count == 0 ? "; placement re-creates the peers of dead stores" : "";
@@ -125,22 +123,32 @@ internal static class UnsafeCommands
             context.Warn(StandbyAdvice);
         }
 
+        ReportHoles(context, plan, isDone);
         return ExitCode.Success;
 
         bool HasNotFailed(UnsafeRecoveryStep step) => !failures.ContainsKey(step.RegionId);
     }
 
-    private static void WarnOfHoles(CommandContext context, UnsafeRecoveryPlan plan)
+    /// <exception cref="CtlException">The recovery has left the cluster without some of its regions.</exception>
+    private static void ReportHoles(CommandContext context, UnsafeRecoveryPlan plan, bool isDone)
     {
+        List<string> advice = [];
         if (plan.Holes.Any(static hole => hole.Start.Span.SequenceEqual(KeySpace.SystemStart)))
         {
-            context.Warn(SystemHoleAdvice);
+            advice.Add(SystemHoleAdvice);
         }
 
         if (plan.Holes.Any(static hole => !hole.End.Span.SequenceEqual(KeySpace.SystemEnd)))
         {
-            context.Warn(HoleAdvice);
+            advice.Add(HoleAdvice);
         }
+
+        if (isDone && advice.Count > 0)
+        {
+            throw CtlException.Failure(string.Join("; ", advice));
+        }
+
+        advice.ForEach(context.Warn);
     }
 
     /// <summary>

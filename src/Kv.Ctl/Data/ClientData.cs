@@ -1,7 +1,8 @@
-using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Client.Core;
+using Kv.Recovery.Backup;
 using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 using ScanRange = Kv.Recovery.Data.ScanRange;
 
 namespace Kv.Ctl.Data;
@@ -9,8 +10,6 @@ namespace Kv.Ctl.Data;
 /// <summary>The data of a real cluster.</summary>
 internal sealed class ClientData : IKvData
 {
-    private static readonly KvViewOptions PerRegion = new() { PerRegion = true };
-
     private readonly KvClient _client;
 
     private ClientData(KvClient client) => _client = client;
@@ -99,7 +98,7 @@ internal sealed class ClientData : IKvData
     public ValueTask<DeleteRangeResult> DeleteRangeAsync(ScanRange range, CancellationToken cancellationToken) =>
         range.IsEmpty
             ? ValueTask.FromResult(new DeleteRangeResult { RegionCount = 0, Next = default, Finished = true })
-            : _client.DeleteRangeAsync(range.Start, range.End ?? [], cancellationToken);
+            : _client.DeleteRangeAsync(KvRange.OpenWhereEmpty(range.Start, range.End), cancellationToken);
 
     public ValueTask<SequenceBlock> NextSequenceAsync(
         ReadOnlyMemory<byte> key, long count, CancellationToken cancellationToken) =>
@@ -136,21 +135,13 @@ internal sealed class ClientData : IKvData
         return _client.ScanAsync(options, cancellationToken).Select(ToRow);
     }
 
-    public async IAsyncEnumerable<KeyValueRow> ReadAllAsync(
-        ScanRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        await using KvView view =
-            await _client.OpenViewAsync(new KvRange(range.Start, range.End), PerRegion, cancellationToken);
-        await foreach (KvViewRow row in view.ReadRowsAsync(cancellationToken: cancellationToken))
-        {
-            yield return new KeyValueRow(row.Key, row.Value ?? default)
-            {
-                Expires = row.Expires ?? row.LeaseEnd ?? _client.Options.Clock.GetUtcNow() + row.Lease,
-                Sequence = row.Sequence,
-                IsAbsent = row.Value is null,
-            };
-        }
-    }
+    public async Task<IRowSource> OpenViewAsync(
+        ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken) =>
+        new ViewRows(
+            await ProgressingView.OpenAsync(
+                _client, new KvRange(range.Start, range.End), isPerRegion, counters, _client.Options.Clock,
+                cancellationToken),
+            Now);
 
     public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken)
     {

@@ -23,6 +23,9 @@ internal sealed record ConnectionSettings(
     /// <summary>Its writes pass a read-only cluster.</summary>
     public bool IsStandbyService { get; init; }
 
+    /// <inheritdoc cref="KvClientOptions.IsRestore"/>
+    public bool IsRestore { get; init; }
+
     /// <inheritdoc cref="KvClientOptions.AnySite"/>
     public bool AnySite { get; init; }
 
@@ -50,6 +53,7 @@ internal sealed record ConnectionSettings(
             Tls = Tls,
             TokenSource = Token,
             IsStandbyService = IsStandbyService,
+            IsRestore = IsRestore,
             AnySite = AnySite,
             IgnoresSites = IgnoresSites,
         };

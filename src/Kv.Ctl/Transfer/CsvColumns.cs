@@ -8,22 +8,24 @@ internal sealed class CsvColumns
     private readonly string[] _names;
     private readonly int _key;
     private readonly int _value;
+    private readonly RowFields _fields;
+    private readonly byte _delimiter;
 
-    private CsvColumns(byte delimiter, string[] names, RowFields fields, bool isPadded)
+    /// <summary>Whether the header has a space after its delimiter, so that those of the rows are no data.</summary>
+    private readonly bool _isPadded;
+
+    private CsvColumns(byte delimiter, string[] names, RowFields fields, bool isPadded, CsvQuotes quotes)
     {
         _key = Array.FindIndex(names, fields.IsKey);
         _value = Array.FindIndex(names, fields.IsValue);
-        IsPadded = isPadded;
-        Delimiter = delimiter;
+        _isPadded = isPadded;
+        _delimiter = delimiter;
         _names = names;
+        _fields = fields;
+        Cutter = new CsvCutter(delimiter, isPadded, quotes);
     }
 
-    public byte Delimiter { get; }
-
-    /// <summary>
-    /// Whether the header has a space after its delimiter, so that those of the rows are no data.
-    /// </summary>
-    public bool IsPadded { get; }
+    public CsvCutter Cutter { get; }
 
     /// <summary>
     /// A column that no row has a place for; null = there is none. Columns without a name may be there.
@@ -31,25 +33,25 @@ internal sealed class CsvColumns
     public string? UnknownName => _names.Where((name, i) => i != _key && i != _value && name != "").FirstOrDefault();
 
     /// <summary>The columns that <paramref name="header"/> names; null when key and value are not among them.</summary>
-    public static CsvColumns? Of(string header, RowFields wanted)
+    public static CsvColumns? Of(string header, RowFields wanted, CsvQuotes quotes)
     {
         foreach (byte delimiter in ",;\t|"u8)
         {
-            List<string> fields;
+            List<string?> fields;
             try
             {
-                fields = CsvCutter.Split(Encoding.UTF8.GetBytes(header), delimiter, isPadded: true);
+                fields = new CsvCutter(delimiter, isPadded: true).Split(Encoding.UTF8.GetBytes(header));
             }
             catch (FormatException)
             {
                 continue;
             }
 
-            string[] names = [.. fields.Select(static field => field.Trim())];
+            string[] names = [.. fields.Select(static field => field!.Trim())];
             if (names.Count(wanted.IsKey) == 1 && names.Count(wanted.IsValue) == 1)
             {
-                return new CsvColumns(
-                    delimiter, names, wanted, header.Contains($"{(char)delimiter} ", StringComparison.Ordinal));
+                bool isPadded = header.Contains($"{(char)delimiter} ", StringComparison.Ordinal);
+                return new CsvColumns(delimiter, names, wanted, isPadded, quotes);
             }
         }
 
@@ -65,8 +67,8 @@ internal sealed class CsvColumns
         error = null;
         try
         {
-            List<string> fields = CsvCutter.Split(row, Delimiter, IsPadded);
-            if (fields.TrueForAll(string.IsNullOrEmpty))
+            List<string?> fields = Cutter.Split(row);
+            if (fields.TrueForAll(static field => field == ""))
             {
                 return null;
             }
@@ -77,9 +79,18 @@ internal sealed class CsvColumns
                 return null;
             }
 
-            string key = fields[_key];
-            string value = fields[_value];
-            return new RowText(new(key, Encoding: null), new(value, Encoding: null))
+            string key = fields[_key] ?? throw BoundedText.TooLong();
+            string value = fields[_value] ?? throw BoundedText.TooLong();
+            var others = new OtherFields(_fields);
+            for (int i = 0; i < Math.Min(_names.Length, fields.Count); i++)
+            {
+                if (i != _key && i != _value)
+                {
+                    others.Add(_names[i], fields[i]);
+                }
+            }
+
+            return others.ToRow(key, value) with
             {
                 Warning = HasStrayBlank(row, [key, value])
                     ? "a field begins or ends with a space, which is imported too"
@@ -93,7 +104,7 @@ internal sealed class CsvColumns
         }
     }
 
-    private string? WhyBad(List<string> fields)
+    private string? WhyBad(List<string?> fields)
     {
         if (_names.Skip(fields.Count).FirstOrDefault(static name => name != "") is { } missing)
         {
@@ -101,13 +112,13 @@ internal sealed class CsvColumns
         }
 
         string? unnamed = fields.Where((field, i) => field != "" && (i >= _names.Length || _names[i] == ""))
-            .FirstOrDefault();
+            .Select(static field => field ?? "…").FirstOrDefault();
         return unnamed is null ? null : $"it has more columns than the header names: '{unnamed}'";
     }
 
     /// <summary>A space inside quotes is meant; one next to a delimiter or the end of the line may not be.</summary>
     private bool HasStrayBlank(ReadOnlySpan<byte> row, List<string> fields) =>
         fields.Exists(static field => field.StartsWith(' ') || field.EndsWith(' '))
-        && (row[^1] == ' ' || row.IndexOf([(byte)' ', Delimiter]) >= 0
-            || (!IsPadded && (row[0] == ' ' || row.IndexOf([Delimiter, (byte)' ']) >= 0)));
+        && (row[^1] == ' ' || row.IndexOf([(byte)' ', _delimiter]) >= 0
+            || (!_isPadded && (row[0] == ' ' || row.IndexOf([_delimiter, (byte)' ']) >= 0)));
 }

@@ -6,35 +6,50 @@ namespace Kv.Ctl.Transfer;
 /// Rows of CSV as RFC 4180 has them: a field that begins with a quote goes on to the next single one, over delimiters
 /// and line ends. In a padded file, spaces at the start of a field do not belong to it.
 /// </summary>
-internal sealed class CsvCutter(byte delimiter, bool isPadded = false) : IRecordCutter
+internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes quotes = CsvQuotes.Unknown)
+    : IRecordCutter
 {
-    private bool _isFieldStart;
-    private bool _isQuoted;
-    private bool _isQuoteClosed;
+    private const string QuotesAreData = "if quotes are data and each line is a row, give --quotes none";
+    private const string BackslashAdvice = """write the file again as JSON lines, or with "" for each \" in a field""";
 
-    public string? MissingAtEnd => _isQuoted ? "a quoted field does not end" : null;
+    private State _state;
+    private byte _lastQuoted;
+    private bool _hasQuotedLineEnd;
 
-    public void Begin()
+    private enum State
     {
-        _isFieldStart = true;
-        _isQuoted = false;
-        _isQuoteClosed = false;
+        FieldStart,
+        Plain,
+        Quoted,
+
+        /// <summary>The last byte was a quote that closes the field, unless a second one follows.</summary>
+        AtQuote,
+        Closed,
     }
+
+    public string? MissingAtEnd => _state == State.Quoted ? $"a quoted field does not end; {QuotesAreData}" : null;
+
+    public string? Doubt { get; private set; }
+
+    public void Begin() => (_state, Doubt) = (State.FieldStart, null);
 
     public int FindEnd(ReadOnlySpan<byte> bytes, ref int scanned, bool isAtEnd)
     {
         for (; scanned < bytes.Length; scanned++)
         {
             byte next = bytes[scanned];
-            if (!_isQuoted && (next is (byte)'\n' or (byte)'\r'))
+            if (_state == State.Quoted)
+            {
+                TakeQuoted(next);
+            }
+            else if (next is (byte)'\n' or (byte)'\r')
             {
                 return LineCutter.EndBehind(bytes, scanned, isAtEnd);
             }
-
-            bool wasQuoted = _isQuoted;
-            _isQuoted = next == (byte)'"' ? !_isQuoted && (_isFieldStart || _isQuoteClosed) : _isQuoted;
-            _isQuoteClosed = next == (byte)'"' && wasQuoted;
-            _isFieldStart = (next == delimiter && !_isQuoted) || (isPadded && _isFieldStart && next == (byte)' ');
+            else
+            {
+                _state = next == delimiter ? State.FieldStart : StateAfter(next);
+            }
         }
 
         return -1;
@@ -42,77 +57,91 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false) : IRecord
 
     public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> record) => record.TrimEnd("\r\n"u8);
 
-    /// <summary>The fields of one row. Throws <see cref="FormatException"/> when they are not UTF-8.</summary>
-    public static List<string> Split(ReadOnlySpan<byte> row, byte delimiter, bool isPadded = false)
+    /// <summary>The fields of one row; null = one that is longer than any value.</summary>
+    /// <exception cref="FormatException">The row is not UTF-8, or a quoted field does not end.</exception>
+    public List<string?> Split(ReadOnlySpan<byte> row)
     {
-        string text;
+        var fields = new List<string?>();
+        while (true)
+        {
+            row = isPadded ? row.TrimStart((byte)' ') : row;
+            int closing = quotes != CsvQuotes.None && row is [(byte)'"', ..] ? FindClosingQuote(row) : 0;
+            int end = row[closing..].IndexOf(delimiter) is >= 0 and var found ? closing + found : row.Length;
+            fields.Add(closing == 0
+                ? Decode(row[..end])
+                : Decode(row[1..closing])?.Replace("\"\"", "\"", StringComparison.Ordinal));
+            if (end == row.Length)
+            {
+                return fields;
+            }
+
+            row = row[(end + 1)..];
+        }
+    }
+
+    private static int FindClosingQuote(ReadOnlySpan<byte> field)
+    {
+        for (int at = 1; field[at..].IndexOf((byte)'"') is >= 0 and var found; at += 2)
+        {
+            at += found;
+            if (field[(at + 1)..] is not [(byte)'"', ..])
+            {
+                return at;
+            }
+        }
+
+        throw new FormatException("a quoted field does not end");
+    }
+
+    private static string? Decode(ReadOnlySpan<byte> field)
+    {
         try
         {
-            text = new UTF8Encoding(false, throwOnInvalidBytes: true).GetString(row);
+            return BoundedText.Fits(field.Length) ? BoundedText.Of(field) : null;
         }
         catch (DecoderFallbackException cause)
         {
             throw new FormatException(RowJson.NotUtf8, cause);
         }
-
-        var fields = new List<string>();
-        int start = 0;
-        while (true)
-        {
-            while (isPadded && start < text.Length && text[start] == ' ')
-            {
-                start++;
-            }
-
-            bool isQuoted = start < text.Length && text[start] == '"';
-            if (isQuoted)
-            {
-                fields.Add(Quoted(text, ref start));
-            }
-
-            int end = text.IndexOf((char)delimiter, start);
-            string plain = end < 0 ? text[start..] : text[start..end];
-            if (!isQuoted)
-            {
-                fields.Add(plain);
-            }
-            else
-            {
-                // What stands between a closing quote and the delimiter.
-                fields[^1] += plain;
-            }
-
-            if (end < 0)
-            {
-                return fields;
-            }
-
-            start = end + 1;
-        }
     }
 
-    private static string Quoted(string text, ref int start)
+    private void TakeQuoted(byte next)
     {
-        var field = new StringBuilder();
-        int at = start + 1;
-        while (true)
+        if (next == '"')
         {
-            int quote = text.IndexOf('"', at);
-            if (quote < 0)
-            {
-                throw new FormatException("a quoted field does not end");
-            }
+            _state = State.AtQuote;
+            return;
+        }
 
-            field.Append(text, at, quote - at);
-            at = quote + 1;
-            if (at >= text.Length || text[at] != '"')
-            {
-                start = at;
-                return field.ToString();
-            }
+        // Databases write TSV without quoting, so a stray quote in each of two rows would join all rows between them.
+        _hasQuotedLineEnd |= next is (byte)'\n' or (byte)'\r';
+        if (_hasQuotedLineEnd && next == '\t' && delimiter == '\t' && quotes == CsvQuotes.Unknown)
+        {
+            Doubt ??= $"a quoted field has lines that look like rows; {QuotesAreData}, and otherwise --quotes csv";
+        }
 
-            field.Append('"');
-            at++;
+        _lastQuoted = next;
+    }
+
+    private State StateAfter(byte next)
+    {
+        switch (_state, (char)next)
+        {
+            case (State.FieldStart, '"') when quotes != CsvQuotes.None:
+                (_lastQuoted, _hasQuotedLineEnd) = (0, false);
+                return State.Quoted;
+            case (State.FieldStart, ' ') when isPadded:
+                return State.FieldStart;
+            case (State.AtQuote, '"'):
+                return State.Quoted;
+            case (State.AtQuote or State.Closed, ' '):
+                return State.Closed;
+            case (State.AtQuote or State.Closed, _):
+                string advice = _lastQuoted == '\\' ? BackslashAdvice : QuotesAreData;
+                Doubt = $"text follows the quote that closes a field, which RFC 4180 does not allow; {advice}";
+                return State.Plain;
+            default:
+                return State.Plain;
         }
     }
 }

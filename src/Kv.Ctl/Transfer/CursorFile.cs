@@ -34,7 +34,14 @@ internal sealed class CursorFile(string path)
     {
         string target = (File.Exists(path) ? File.ResolveLinkTarget(Path.GetFullPath(path), true)?.FullName : null)
             ?? path;
-        File.WriteAllBytes(target + ".next", Encoding.ASCII.GetBytes(cursor + "\n"));
+
+        // A cursor has the bounds of regions.
+        using (FileStream next = ThisSystem.Files.OpenClosed(
+            target + ".next", new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write }))
+        {
+            next.Write(Encoding.ASCII.GetBytes(cursor + "\n"));
+        }
+
         ThisSystem.Files.Replace(target + ".next", target);
     }
 }

@@ -1,3 +1,4 @@
+using Kv.Os;
 using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Transfer;
@@ -14,10 +15,7 @@ internal static class ExportFile
     {
         try
         {
-            return new FileStream(
-                path,
-                overwrite ? FileMode.Create : FileMode.CreateNew,
-                FileAccess.Write, FileShare.Read, BufferBytes, useAsync: true);
+            return Open(path, overwrite ? FileMode.Create : FileMode.CreateNew, FileAccess.Write);
         }
         catch (IOException) when (Directory.Exists(path))
         {
@@ -26,7 +24,8 @@ internal static class ExportFile
         catch (IOException) when (!overwrite && File.Exists(path))
         {
             throw CtlException.Failure(
-                $"{path} exists already; --resume continues after its last key, --overwrite replaces it");
+                $"{path} exists already; --overwrite replaces it, and --resume --no-snapshot continues after its "
+                    + "last key");
         }
     }
 
@@ -36,8 +35,7 @@ internal static class ExportFile
     /// </summary>
     public static FileStream Resume(string path, out byte[]? lastKey)
     {
-        var file = new FileStream(
-            path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read, BufferBytes, useAsync: true);
+        FileStream file = Open(path, FileMode.OpenOrCreate, FileAccess.ReadWrite);
         try
         {
             long end = FindLineEndBefore(file, file.Length) + 1;
@@ -52,6 +50,9 @@ internal static class ExportFile
             throw;
         }
     }
+
+    private static FileStream Open(string path, FileMode mode, FileAccess access) =>
+        ThisSystem.Files.OpenClosed(path, new() { Mode = mode, Access = access, BufferSize = BufferBytes });
 
     private static byte[] ReadKey(FileStream file, long start, long end, string path)
     {

@@ -1,16 +1,15 @@
 using System.Buffers;
 using System.Threading.Channels;
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Recovery.Data;
-using Kv.Recovery.Standby;
 using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
 /// Exports a range in the order of keys, one line of JSON per key. The range is cut at region starts and the parts are
-/// scanned ahead, several at a time; rows come out in order all the same. Not a snapshot: each page is a read of its
-/// own.
+/// scanned ahead, several at a time; rows come out in order all the same.
 /// </summary>
 internal sealed class ExportRunner
 {
@@ -22,23 +21,21 @@ internal sealed class ExportRunner
     /// <summary>Pages waiting for each part; with the concurrency this bounds memory.</summary>
     private const int PagesPerPartMax = 4;
 
-    private readonly IKvData _data;
+    private readonly IRowSource _rows;
     private readonly int _concurrency;
     private readonly TransferCounters _counters;
+    private long _reservedCount;
 
-    public ExportRunner(IKvData data, int concurrency, TransferCounters counters)
+    public ExportRunner(IRowSource rows, int concurrency, TransferCounters counters)
     {
         Invariant.Require(concurrency > 0);
-        _data = data;
+        _rows = rows;
         _concurrency = concurrency;
         _counters = counters;
     }
 
-    /// <summary>
-    /// Whether sequences are written too, also of keys without a value. That takes views, which stores with little room
-    /// on their disks do not open; an export without them works there as well.
-    /// </summary>
-    public bool WithSequences { get; init; }
+    /// <summary>The reserved keys that were left out.</summary>
+    public long ReservedCount => Interlocked.Read(ref _reservedCount);
 
     /// <summary>
     /// Writes the rows of <paramref name="range"/> (never reversed) and returns how many. Every line written is whole.
@@ -46,7 +43,7 @@ internal sealed class ExportRunner
     public async Task<long> RunAsync(ScanRange range, Stream output, CancellationToken cancellationToken)
     {
         Invariant.Require(!range.Reverse);
-        List<ScanRange> parts = Cut(range, await _data.RegionStartsAsync(range, cancellationToken));
+        List<ScanRange> parts = Cut(range, _rows.RegionStarts);
         _counters.SetEnd(parts.Count);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var running = new Queue<(ChannelReader<List<KeyValueRow>> Pages, Task Scan)>();
@@ -104,13 +101,12 @@ internal sealed class ExportRunner
         {
             var page = new List<KeyValueRow>();
             int bytes = 0;
-            await foreach (KeyValueRow row in WithSequences
-                ? _data.ReadAllAsync(part, cancellationToken)
-                : _data.ScanAsync(part with { ReadsAhead = true }, cancellationToken))
+            await foreach (KeyValueRow row in _rows.ReadAsync(part, cancellationToken))
             {
-                // Imported elsewhere, they would make that cluster a standby.
-                if (StandbyKeys.IsOwn(row.Key.Span))
+                // They are the state of this cluster's restore or standby, and no import accepts them.
+                if (ReservedKeys.Contain(row.Key.Span))
                 {
+                    Interlocked.Increment(ref _reservedCount);
                     continue;
                 }
 

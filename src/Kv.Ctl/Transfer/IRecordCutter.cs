@@ -22,6 +22,9 @@ internal interface IRecordCutter
 
     /// <summary>At the end of the text: why it cannot be all of it; null = it can.</summary>
     string? MissingAtEnd { get; }
+
+    /// <summary>Why the last record's author may have meant other bounds, with advice; null = no doubt.</summary>
+    string? Doubt => null;
 }
 
 /// <summary>A record a line, whatever ends it: LF, CR LF or CR.</summary>

@@ -17,6 +17,11 @@ internal sealed record ImportOptions
     /// <summary>The columns or properties that the user has named; null = key and value, and no unknown one.</summary>
     public RowFields? Fields { get; init; }
 
+    public CsvQuotes Quotes { get; init; }
+
+    /// <summary>Whether keys may become permanent whose rows have another program's TTL or lease.</summary>
+    public bool DropsTtl { get; init; }
+
     /// <summary>The memory for rows that are sorted together. One such run is read while another is written.</summary>
     public int RunBytesMax { get; init; } =
         (int)Math.Min(256 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);

@@ -115,20 +115,13 @@ internal sealed class ImportPuts(
         }
     }
 
-    private async ValueTask PutValueAsync(KeyValueRow row)
+    /// <summary>A row without a value has only a sequence, or has expired and cancels an earlier row.</summary>
+    private ValueTask PutValueAsync(KeyValueRow row) => row switch
     {
-        if (row.IsAbsent)
-        {
-            return;
-        }
-
-        if (row.Expires is not { } end)
-        {
-            await data.PutAsync(row.Key, row.Value, stop.Token);
-        }
-        else
-        {
-            await data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(end - clock.GetUtcNow()), stop.Token);
-        }
-    }
+        { IsAbsent: true, Expires: null } => ValueTask.CompletedTask,
+        { IsAbsent: true } => data.DeleteAsync(row.Key, stop.Token),
+        { Expires: { } end } =>
+            data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(end - clock.GetUtcNow()), stop.Token),
+        _ => data.PutAsync(row.Key, row.Value, stop.Token),
+    };
 }

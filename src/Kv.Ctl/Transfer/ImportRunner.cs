@@ -22,6 +22,7 @@ internal sealed class ImportRunner : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly ImportPuts _puts;
     private readonly ImportWindow _window;
+    private readonly ImportedKeys _imported = new();
 
     /// <summary>The runs take turns with them: one is read while the other is written.</summary>
     private readonly RunRows[] _rows = [new(), new()];
@@ -117,7 +118,7 @@ internal sealed class ImportRunner : IDisposable
             return 0;
         }
 
-        if (!await reader.SkipAsync(checkpoint, cancellationToken))
+        if (!await reader.SkipAsync(checkpoint, NoteImported, cancellationToken))
         {
             throw CtlException.Failure(
                 $"{_options.InputName} is not the input that checkpoint {path} was kept for: its first "
@@ -189,7 +190,8 @@ internal sealed class ImportRunner : IDisposable
         {
             Skip(line, reason);
         }
-        else if (timeLeft <= TimeSpan.Zero && row is { Sequence: null, Condition: null })
+        else if (timeLeft <= TimeSpan.Zero && row is { Sequence: null, Condition: null }
+            && !_imported.Contains(row.Key.Span))
         {
             _expiredCount++;
             _run.Skip();
@@ -201,9 +203,28 @@ internal sealed class ImportRunner : IDisposable
         }
         else
         {
-            // A sequence outlives its key's value. With a condition, the older value goes too.
-            KeyValueRow live = timeLeft <= TimeSpan.Zero ? row with { Value = default, IsAbsent = true } : row;
-            _run.Add(new ImportLine(line.Line, live));
+            // A row with only a sequence has no value that could expire.
+            row = row is { IsAbsent: true, Condition: null } ? row with { Expires = null } : row;
+            _run.Add(new ImportLine(line.Line, timeLeft <= TimeSpan.Zero ? AfterExpiry(row) : row));
+            NoteImported(row);
+        }
+    }
+
+    /// <summary>
+    /// A sequence outlives its key's value. The value goes that an earlier row has put, or that a condition names.
+    /// </summary>
+    private KeyValueRow AfterExpiry(KeyValueRow row) => row with
+    {
+        Value = default,
+        IsAbsent = true,
+        Expires = row.Condition is not null || _imported.Contains(row.Key.Span) ? row.Expires : null,
+    };
+
+    private void NoteImported(KeyValueRow row)
+    {
+        if (!row.IsAbsent && !(row.Expires <= _clock.GetUtcNow()))
+        {
+            _imported.Add(row.Key);
         }
     }
 
@@ -221,7 +242,9 @@ internal sealed class ImportRunner : IDisposable
     /// <summary>What the client would reject, so that a dry run finds it too.</summary>
     private string? WhyBad(KeyValueRow row, TimeSpan? timeLeft) => row.Value.Length > _data.ValueBytesMax
         ? $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}"
-        : timeLeft > RemainingTtl.Max ? "\"expires\" is more than 100 years from now" : null;
+        : timeLeft > RemainingTtl.Max ? "\"expires\" is more than 100 years from now"
+        : Protocol.ReservedKeys.Contain(row.Key.Span) ? "kvctl reserves the key for its own state"
+        : null;
 
     private async Task EndRunAsync(RowReader reader)
     {

@@ -3,75 +3,78 @@ using System.Text.Json;
 
 namespace Kv.Ctl.Transfer;
 
-/// <summary>Reads a row from two named properties of another program's JSON object, and ignores the others.</summary>
+/// <summary>Reads a row from two named properties of another program's JSON object.</summary>
 internal static class NamedJson
 {
     /// <summary>Returns why the object is no row; null = it is one.</summary>
-    /// <param name="reader">At the start of the object.</param>
-    /// <param name="json">All that the reader reads.</param>
+    /// <param name="json">An object.</param>
     /// <param name="fields">The two names.</param>
     /// <param name="row">A property that is no string gives its JSON text.</param>
-    public static string? Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, RowFields fields, out RowText row)
+    /// <param name="isOfKnownStore">See <see cref="OtherFields.IsOfKnownStore"/>.</param>
+    public static string? Read(ReadOnlySpan<byte> json, RowFields fields, out RowText row, out bool isOfKnownStore)
     {
-        row = default;
-        string? key = null;
-        string? value = null;
-        string? keyEncoding = null;
-        string? valueEncoding = null;
+        (row, isOfKnownStore) = (default, false);
+        var reader = new Utf8JsonReader(json);
+        reader.Read();
+        var others = new OtherFields(fields);
+        (bool IsGiven, string? Text) key = default;
+        (bool IsGiven, string? Text) value = default;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            string name = reader.GetString()!;
+            string name = BoundedText.Of(ref reader);
             reader.Read();
-            if (name is "key" + RowJson.EncodingSuffix or "value" + RowJson.EncodingSuffix
-                && reader.TokenType == JsonTokenType.String)
-            {
-                // In an export, only these tell text from bytes.
-                string field = name[..^RowJson.EncodingSuffix.Length];
-                keyEncoding = fields.IsKey(field) ? reader.GetString() : keyEncoding;
-                valueEncoding = fields.IsValue(field) ? reader.GetString() : valueEncoding;
-            }
-
             if (!fields.IsKey(name) && !fields.IsValue(name))
             {
-                reader.Skip();
+                others.Add(name, OtherTextOf(ref reader, json));
                 continue;
             }
 
-            if ((fields.IsKey(name) ? key : value) is not null)
+            if ((fields.IsKey(name) ? key : value).IsGiven)
             {
                 return $"it has \"{name}\" twice";
             }
 
-            if (reader.TokenType == JsonTokenType.Null)
-            {
-                return $"\"{name}\" is null";
-            }
-
-            string text = TextOf(ref reader, json);
-            key = fields.IsKey(name) ? text : key;
-            value = fields.IsValue(name) ? text : value;
+            string? text = TextOf(ref reader, json);
+            key = fields.IsKey(name) ? (true, text) : key;
+            value = fields.IsValue(name) ? (true, text) : value;
         }
 
         // Anything behind the object is an error that the reader throws.
         reader.Read();
-        if (key is null || value is null)
+        isOfKnownStore = others.IsOfKnownStore;
+        value.Text ??= isOfKnownStore && RowFields.Usual.IsValue(fields.Value) ? "" : null;
+        if (key.Text is null || value.Text is null)
         {
-            return $"\"{(key is null ? fields.Key : fields.Value)}\" is missing";
+            (string name, bool isGiven) = key.Text is null ? (fields.Key, key.IsGiven) : (fields.Value, value.IsGiven);
+            return $"\"{name}\" is {(isGiven ? "null" : "missing")}";
         }
 
-        row = new RowText(new(key, keyEncoding), new(value, valueEncoding));
+        row = others.ToRow(key.Text, value.Text);
         return null;
     }
 
-    private static string TextOf(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    private static string? TextOf(ref Utf8JsonReader reader, ReadOnlySpan<byte> json) => reader.TokenType switch
     {
-        if (reader.TokenType == JsonTokenType.String)
-        {
-            return reader.GetString()!;
-        }
+        JsonTokenType.Null => null,
+        JsonTokenType.String => BoundedText.Of(ref reader),
+        _ => BoundedText.Of(Skip(ref reader, json)),
+    };
 
+    /// <summary>Only short texts say anything about the row, so the others are not decoded.</summary>
+    private static string? OtherTextOf(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    {
+        const int BytesMax = 256;
+        ReadOnlySpan<byte> raw = Skip(ref reader, json);
+        return raw.Length > BytesMax || reader.TokenType == JsonTokenType.Null
+            ? null
+            : Encoding.UTF8.GetString(raw).Trim('"');
+    }
+
+    /// <summary>Moves the reader to the end of its value, and returns the value's JSON text.</summary>
+    private static ReadOnlySpan<byte> Skip(scoped ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    {
         int start = (int)reader.TokenStartIndex;
         reader.Skip();
-        return new UTF8Encoding(false, throwOnInvalidBytes: true).GetString(json[start..(int)reader.BytesConsumed]);
+        return json[start..(int)reader.BytesConsumed];
     }
 }

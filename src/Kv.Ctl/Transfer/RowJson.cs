@@ -112,6 +112,10 @@ internal static class RowJson
             // InvalidOperationException: a string that is not UTF-8, or holds half a character.
             error = Utf8.IsValid(json) ? "it is not JSON: " + cause.Message : NotUtf8;
         }
+        catch (FormatException cause)
+        {
+            error = cause.Message;
+        }
 
         return error is null;
     }
@@ -125,7 +129,18 @@ internal static class RowJson
             return """it is not an object such as {"key":"k","value":"v"}""";
         }
 
-        return fields is null ? ReadOwn(ref reader, out row) : NamedJson.Read(ref reader, json, fields, out row);
+        if (fields is not null)
+        {
+            return NamedJson.Read(json, fields, out row, out _);
+        }
+
+        if (ReadOwn(ref reader, out row) is not { } notOwn)
+        {
+            return null;
+        }
+
+        string? notForeign = NamedJson.Read(json, RowFields.Usual, out row, out bool isOfKnownStore);
+        return isOfKnownStore ? notForeign : notOwn;
     }
 
     private static string? ReadOwn(ref Utf8JsonReader reader, out RowText row)
@@ -141,7 +156,7 @@ internal static class RowJson
         bool deletes = false;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            string name = reader.GetString()!;
+            string name = BoundedText.Of(ref reader);
             reader.Read();
             if (name == "flags" && reader.TokenType == JsonTokenType.Number)
             {
@@ -228,8 +243,8 @@ internal static class RowJson
 
     private static long? ReadWholeNumber(ref Utf8JsonReader reader) => reader.TokenType switch
     {
-        JsonTokenType.Number => WholeNumber.Parse(Encoding.UTF8.GetString(reader.ValueSpan)),
-        JsonTokenType.String => WholeNumber.Parse(reader.GetString()),
+        JsonTokenType.Number => WholeNumber.Parse(BoundedText.Of(reader.ValueSpan)),
+        JsonTokenType.String => WholeNumber.Parse(BoundedText.Of(ref reader)),
         _ => null,
     };
 
@@ -260,7 +275,7 @@ internal static class RowJson
             return $"it has \"{name}\" twice";
         }
 
-        text = reader.GetString();
+        text = BoundedText.Of(ref reader);
         return null;
     }
 }

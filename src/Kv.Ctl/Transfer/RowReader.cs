@@ -8,8 +8,8 @@ using Kv.Recovery.Text;
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
-/// The rows of a text in whatever form people have them: lines of JSON, values of JSON over many lines, an array, or
-/// CSV. The form is recognised by the beginning; a text in none of them is refused by name before a row is read.
+/// The rows of a text in whatever form people have them: lines of JSON, values of JSON over many lines, an array, the
+/// output of etcdctl, or CSV. The beginning shows the form; a text in none of them is rejected before a row is read.
 /// </summary>
 internal sealed class RowReader : IDisposable
 {
@@ -20,7 +20,7 @@ internal sealed class RowReader : IDisposable
     private const int TitleLinesMax = 20;
 
     private readonly RecordReader _records;
-    private readonly RowFields? _fields;
+    private readonly ImportOptions _options;
     private readonly Stream _input;
     private readonly ImportText _text;
     private readonly string _name;
@@ -34,7 +34,7 @@ internal sealed class RowReader : IDisposable
         _input = input;
         _text = text;
         _name = options.InputName;
-        _fields = options.Fields;
+        _options = options;
         _records = new RecordReader(text, RowJson.RowBytesMax) { KeepsHash = options.CheckpointPath is not null };
 
         // kvctl writes no other names, so such strings are themselves.
@@ -97,47 +97,14 @@ internal sealed class RowReader : IDisposable
     {
         InputRecord? next = _again ?? await ReadRecordAsync(cancellationToken);
         _again = null;
-        if (next is not { } record)
-        {
-            return null;
-        }
-
-        if (record.IsTooLong)
-        {
-            return Bad(record, $"it is longer than {RowJson.RowBytesMax} bytes");
-        }
-
-        if (record.Bytes.Span.IndexOfAnyExcept(" \t"u8) < 0)
-        {
-            return new InputRow(record.Number, record.Line, record.IsWhole, Row: null, Error: null);
-        }
-
-        if (_columns is not null)
-        {
-            return _columns.Read(record.Bytes.Span, out string? wrong) is { } fields
-                ? Decide(record, fields)
-                : new InputRow(record.Number, record.Line, record.IsWhole, Row: null, wrong);
-        }
-
-        if (!RowJson.TryRead(record.Bytes.Span, _fields, out RowText row, out string? error))
-        {
-            return Bad(record, error);
-        }
-
-        if (_notation == Notation.Unknown && row.IsAmbiguous)
-        {
-            throw CtlException.Failure(
-                $"{_name}:{record.Line}: '{Shorten(row.Key.IsAmbiguous ? row.Key.Text : row.Value.Text)}' may be text "
-                    + "or encoded bytes, so the import stops before this row; run it again with --notation kvctl if "
-                    + "kvctl wrote the file, or with --notation text if such strings are literal");
-        }
-
-        return Decide(record, row);
+        return next is { } record ? Parse(record) : null;
     }
 
-    /// <summary>Reads to the end, and fails when the text is damaged or cut short.</summary>
+    /// <summary>Reads to the end, and fails when the text is corrupt or truncated, or its rows are ambiguous.</summary>
     public async ValueTask CheckWholeAsync(CancellationToken cancellationToken)
     {
+        // CSV with only two columns has no row that stops an import.
+        bool parses = _records.Cutter is not LineCutter && _columns is not { UnknownName: null };
         while (await ReadRecordAsync(cancellationToken) is { } record)
         {
             if (!Utf8.IsValid(record.Bytes.Span))
@@ -145,13 +112,20 @@ internal sealed class RowReader : IDisposable
                 throw CtlException.Failure(
                     string.Create(CultureInfo.InvariantCulture, $"{_name}:{record.Line}: {RowJson.NotUtf8}"));
             }
+
+            if (parses)
+            {
+                Parse(record);
+            }
         }
     }
 
     /// <summary>
-    /// Passes over what <paramref name="done"/> says was imported; false when the text does not begin with that.
+    /// Passes over what <paramref name="done"/> says was imported, and gives those rows to <paramref name="onRow"/>;
+    /// false when the text does not begin with that.
     /// </summary>
-    public async ValueTask<bool> SkipAsync(ImportCheckpoint done, CancellationToken cancellationToken)
+    public async ValueTask<bool> SkipAsync(
+        ImportCheckpoint done, Action<KeyValueRow> onRow, CancellationToken cancellationToken)
     {
         if (done.Line == 0 || done.Offset < Offset)
         {
@@ -163,6 +137,10 @@ internal sealed class RowReader : IDisposable
         while (Offset < done.Offset && await ReadRecordAsync(cancellationToken) is { } record)
         {
             last = record;
+            if (Offset <= done.Offset && Parse(record).Row is { } row)
+            {
+                onRow(row);
+            }
         }
 
         if (_records.WatchedHash != done.Sha256 || Number != done.Line)
@@ -184,8 +162,49 @@ internal sealed class RowReader : IDisposable
     private static InputRow Bad(InputRecord record, string error) =>
         new(record.Number, record.Line, record.IsWhole, Row: null, error);
 
+    /// <exception cref="CtlException">The row can be read in two ways, and only the user can choose.</exception>
+    private InputRow Parse(InputRecord record)
+    {
+        if (record.IsTooLong)
+        {
+            return Bad(record, $"it is longer than {RowJson.RowBytesMax} bytes");
+        }
+
+        if (record.Bytes.Span.IndexOfAnyExcept(" \t"u8) < 0)
+        {
+            return new InputRow(record.Number, record.Line, record.IsWhole, Row: null, Error: null);
+        }
+
+        if (_columns is not null)
+        {
+            return _columns.Read(record.Bytes.Span, out string? wrong) is { } fields
+                ? Decide(record, fields)
+                : new InputRow(record.Number, record.Line, record.IsWhole, Row: null, wrong);
+        }
+
+        return RowJson.TryRead(record.Bytes.Span, _options.Fields, out RowText row, out string? error)
+            ? Decide(record, row)
+            : Bad(record, error);
+    }
+
     private InputRow Decide(InputRecord record, RowText text)
     {
+        if (_notation == Notation.Unknown && text.IsAmbiguous)
+        {
+            throw CtlException.Failure(
+                $"{_name}:{record.Line}: '{Shorten(text.Key.IsAmbiguous ? text.Key.Text : text.Value.Text)}' may be "
+                    + "text or encoded bytes, so the import stops before this row; run it again with --notation kvctl "
+                    + "if kvctl wrote the file, or with --notation text if such strings are literal");
+        }
+
+        if (text.UnreadExpiry is { } field && !_options.DropsTtl)
+        {
+            throw CtlException.Failure(
+                $"{_name}:{record.Line}: '{Shorten(field)}' seems to make the key expire, and its copy would be "
+                    + "permanent, so the import stops before this row; add --drop-ttl to accept that, or write the "
+                    + """rows as {"key":"…","value":"…","expires":"2027-01-31T12:00:00Z"}""");
+        }
+
         if (text.Warning is { } warning)
         {
             Warn(record, warning);
@@ -204,8 +223,14 @@ internal sealed class RowReader : IDisposable
                 record = first with { Bytes = first.Bytes[Mark.Length..] };
             }
 
+            if (record is { } doubtful && _records.Cutter.Doubt is { } doubt)
+            {
+                throw CtlException.Failure($"{_name}:{doubtful.Line}: {doubt}");
+            }
+
             return record is null or { IsWhole: false } && _records.Cutter.MissingAtEnd is { } missing
-                ? throw CtlException.Failure($"{_name} is truncated: {missing}")
+                ? throw CtlException.Failure(
+                    $"{_name} is truncated in or after line {record?.Line ?? _records.LastLine}: {missing}")
                 : record;
         }
         catch (Exception cause) when (cause is InvalidDataException or DecoderFallbackException)
@@ -240,7 +265,13 @@ internal sealed class RowReader : IDisposable
             throw CtlException.Failure($"{_name} {StrictText.Invalid}: it has NUL bytes; nothing was imported");
         }
 
-        RowFields fields = _fields ?? RowFields.Usual;
+        RowFields fields = _options.Fields ?? RowFields.Usual;
+        if (await IsOfEtcdAsync(head, cancellationToken))
+        {
+            _records.Cutter = new EtcdCutter();
+            return;
+        }
+
         if (head is "{" || IsArrayStart(head))
         {
             _records.Cutter = new JsonCutter();
@@ -258,10 +289,10 @@ internal sealed class RowReader : IDisposable
             head = await FirstLineAsync(cancellationToken);
         }
 
-        _columns = CsvColumns.Of(head, fields) ?? await SkipTitleAsync(fields, cancellationToken);
+        _columns = CsvColumns.Of(head, fields, _options.Quotes) ?? await SkipTitleAsync(fields, cancellationToken);
         if (_columns is not null)
         {
-            if (_fields is null && _columns.UnknownName is { } unknown)
+            if (_options.Fields is null && _columns.UnknownName is { } unknown)
             {
                 throw CtlException.Failure(
                     $"{_name} has a column '{unknown}' beside key and value; {RowFields.Advice}; nothing was imported");
@@ -269,7 +300,7 @@ internal sealed class RowReader : IDisposable
 
             // No version of kvctl has written CSV: its strings are themselves.
             _notation = _notation == Notation.Unknown ? Notation.Text : _notation;
-            _records.Cutter = new CsvCutter(_columns.Delimiter, _columns.IsPadded);
+            _records.Cutter = _columns.Cutter;
             await SkipLineAsync(cancellationToken);
             return;
         }
@@ -286,6 +317,10 @@ internal sealed class RowReader : IDisposable
         }
     }
 
+    /// <summary>The first line shows it, unless a tool has spread the output over many.</summary>
+    private async ValueTask<bool> IsOfEtcdAsync(string head, CancellationToken cancellationToken) => EtcdCutter.IsStart(
+        head is "{" ? Encoding.UTF8.GetString((await PeekAsync(EtcdCutter.StartBytes, cancellationToken)).Span) : head);
+
     /// <summary>A title such as "[Draft] Prices" is none.</summary>
     private static bool IsArrayStart(string line) =>
         line.StartsWith('[') && !(line[1..].TrimStart() is [char first, ..] && char.IsLetter(first)
@@ -301,7 +336,7 @@ internal sealed class RowReader : IDisposable
                 .Select(static line => line.Trim(' ', '\t')).Where(static line => line != "")
                 .TakeWhile(static line => line[0] != '{').Take(TitleLinesMax + 1),
         ];
-        int count = Array.FindIndex(lines, line => CsvColumns.Of(line, fields) is not null);
+        int count = Array.FindIndex(lines, line => CsvColumns.Of(line, fields, _options.Quotes) is not null);
         if (count < 0)
         {
             return null;
@@ -314,7 +349,7 @@ internal sealed class RowReader : IDisposable
 
         Warnings.Enqueue(
             $"{_name}: skipped {QuantityText.Of(count, "line", "lines")} above the header, from '{Shorten(lines[0])}'");
-        return CsvColumns.Of(lines[count], fields);
+        return CsvColumns.Of(lines[count], fields, _options.Quotes);
     }
 
     /// <summary>Takes the next line that is not blank.</summary>

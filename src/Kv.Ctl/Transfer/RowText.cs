@@ -19,6 +19,9 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
     /// <inheritdoc cref="KeyValueRow.Condition"/>
     public RowCondition? Condition { get; init; }
 
+    /// <summary>The field that seems to give the key a TTL or a lease, which the row lacks; null = none.</summary>
+    public string? UnreadExpiry { get; init; }
+
     /// <summary>How the row was read, if its author may have meant something else.</summary>
     public string? Warning { get; init; }
 

@@ -13,6 +13,7 @@ internal abstract class UnixFiles : FileCalls
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode Execute =
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
     private const int SeekEnd = 2;
     private const int LockShared = 1;
@@ -96,6 +97,24 @@ internal abstract class UnixFiles : FileCalls
         UnixCreateMode = Private,
     });
 
+    public override FileStream OpenClosed(string path, FileStreamOptions options)
+    {
+        options.UnixCreateMode = (UnixFileMode)FilePermissions;
+        var file = new FileStream(path, options);
+
+        // An existing file keeps its mode. Only a regular one can be truncated, and a device must stay as it is.
+        SafeFileHandle handle = file.SafeFileHandle;
+        if (file.CanSeek && SetLength(handle, file.Length) is null)
+        {
+            TryClose(() => File.SetUnixFileMode(handle, File.GetUnixFileMode(handle) & ~Others));
+        }
+
+        return file;
+    }
+
+    public override void CloseDirectory(string path) =>
+        TryClose(() => File.SetUnixFileMode(path, File.GetUnixFileMode(path) & ~Others));
+
     public override void LetAllRead(string path) =>
         File.SetUnixFileMode(path, Private | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
@@ -105,4 +124,16 @@ internal abstract class UnixFiles : FileCalls
 
     /// <summary>Calls <c>open</c>, and returns its result.</summary>
     protected abstract int OpenDescriptor(string path, OpenMode mode, uint permissions);
+
+    private static void TryClose(Action changeMode)
+    {
+        try
+        {
+            changeMode();
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            // Another account owns it, or its file system has no modes.
+        }
+    }
 }

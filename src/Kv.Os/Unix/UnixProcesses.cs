@@ -26,6 +26,13 @@ internal class UnixProcesses : ProcessCalls
         exec "$@"
         """;
 
+    /// <summary>A stricter mask stays. Only setting the mask shows what it was.</summary>
+    public override void CloseNewFiles()
+    {
+        const uint OthersAndGroupWrite = 0b000_010_111;
+        _ = Libc.SetCreationMask(Libc.SetCreationMask(OthersAndGroupWrite) | OthersAndGroupWrite);
+    }
+
     public override bool HasSignals => true;
 
     public override void ExitNow(int code) => Libc.Exit(code);

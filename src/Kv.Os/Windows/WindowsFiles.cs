@@ -133,17 +133,29 @@ internal sealed unsafe class WindowsFiles : FileCalls
         }
     }
 
-    public override FileStream OpenPrivate(string path, FileMode mode)
+    public override FileStream OpenPrivate(string path, FileMode mode) => OpenClosed(path, new FileStreamOptions
+    {
+        Mode = mode,
+        Access = FileAccess.Write,
+        Share = FileShare.ReadWrite | FileShare.Delete,
+    });
+
+    public override FileStream OpenClosed(string path, FileStreamOptions options)
     {
         // A FileStream would create the file with the rights of its directory.
-        bool mustBeNew = mode == FileMode.CreateNew;
+        bool mustBeNew = options.Mode == FileMode.CreateNew;
         SystemError? error =
             Open(path, mustBeNew ? OpenMode.CreateNew : OpenMode.OpenOrCreate, out SafeFileHandle file);
         file.Dispose();
+        options.Mode = mustBeNew ? FileMode.Open : options.Mode;
         return error is null
-            ? new FileStream(
-                path, mustBeNew ? FileMode.Open : mode, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete)
+            ? new FileStream(path, options)
             : throw new IOException($"{path} cannot be opened: {error.Text}");
+    }
+
+    /// <summary>A directory keeps the rights that it was created with.</summary>
+    public override void CloseDirectory(string path)
+    {
     }
 
     /// <summary>A file that .NET creates has the rights of its directory, and there is no umask.</summary>

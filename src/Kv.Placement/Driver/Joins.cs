@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Placement.Cluster;
+using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
@@ -25,6 +26,12 @@ internal sealed class Joins(Leadership lead)
         if (lead.Protocol.WhyNotJoin(request) is { } tooOld)
         {
             done(new JoinAnswer(null, tooOld, null));
+            return;
+        }
+
+        if (request.NeedsAccessControl && lead.Driver.State.Policy.Mode != AccessMode.On)
+        {
+            done(new JoinAnswer(null, OpenClusters.WhyNotJoin("it"), null));
             return;
         }
 

@@ -6,6 +6,7 @@
 // region law).
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 using Microsoft.Extensions.Logging;
@@ -313,6 +314,7 @@ internal sealed class FoundingCoordinator(
             Instance = options.Instance,
             Store = options.Self,
             NewestProtocol = ProtocolVersion.Newest,
+            NeedsAccessControl = options.NeedsAccessControl,
         };
         if (CheckFounders() is string refusal)
         {
@@ -394,6 +396,11 @@ internal sealed class FoundingCoordinator(
             {
                 return $"initial store {address} has other values for cluster.founders, cluster.initialSplitKeys or "
                     + "cluster.adminTokenFile";
+            }
+
+            if (founder.NeedsAccessControl && _wish.Policy is null)
+            {
+                return OpenClusters.WhyNotBootstrap($"initial store {address}");
             }
 
             if (founder.Store is null || PeerAddress.Normalise(founder.Store.PeerAddress) is null)

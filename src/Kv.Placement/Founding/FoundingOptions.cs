@@ -21,6 +21,9 @@ public sealed record FoundingOptions
     /// <summary>Started to join a cluster: takes part in no founding.</summary>
     public bool Joining { get; init; }
 
+    /// <summary>Takes part in no cluster that is open to all; see <see cref="Protocol.Access.OpenClusters"/>.</summary>
+    public bool NeedsAccessControl { get; init; }
+
     /// <summary>The cluster this store joined, when it belongs to one that it did not found; 0 = none.</summary>
     public ulong JoinedClusterId { get; init; }
 

@@ -4,6 +4,7 @@
 // there.
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 using Microsoft.Extensions.Logging;
@@ -34,6 +35,7 @@ internal sealed class FoundingParticipant(
             NewestProtocol = ProtocolVersion.Newest,
             Undecided = hasPlace && journal.Step != FoundingStep.Committed,
             PlanHash = _planHash,
+            NeedsAccessControl = options.NeedsAccessControl,
         };
     }
 
@@ -63,6 +65,11 @@ internal sealed class FoundingParticipant(
             return FoundingReply<PrepareResponse>.Refused(
                 $"{plan.Founders[(int)plan.Recipient].PeerAddress} and "
                 + $"{plan.Founders[(int)journal.Record.Plan.Recipient].PeerAddress} are the same store");
+        }
+
+        if (options.NeedsAccessControl && plan.Policy is null)
+        {
+            return FoundingReply<PrepareResponse>.Refused(OpenClusters.WhyNotBootstrap($"the {Me}"));
         }
 
         if (journal.Step == FoundingStep.None)

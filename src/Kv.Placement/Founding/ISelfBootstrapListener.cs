@@ -8,4 +8,7 @@ public interface ISelfBootstrapListener
 
     /// <summary>Called once: the store has to join through these peer addresses.</summary>
     void OnClusterFound(IReadOnlyList<string> seeds);
+
+    /// <summary>There is no cluster to join, and the new one would be open, which this store does not allow.</summary>
+    void OnOpenBootstrap();
 }

@@ -71,6 +71,9 @@ public sealed class JoinPump : Pump
     /// <summary>Called from the pump with the reason of each try that has failed.</summary>
     public Action<string>? OnFailure { get; init; }
 
+    /// <inheritdoc cref="FoundingOptions.NeedsAccessControl"/>
+    public bool NeedsAccessControl { get; init; }
+
     public override string Name => "join";
 
     public override Instant NextDue => _ended ? Instant.Never : _due;
@@ -93,10 +96,14 @@ public sealed class JoinPump : Pump
         _askNext = null;
         _due = now.PlusMs(_callTimeoutMs);
         int call = ++_call;
-        _peers.Join(
-            address,
-            new JoinRequest { Store = _self, Attempt = _attempt, NewestProtocol = ProtocolVersion.Newest },
-            reply => _mailbox.Post(() => OnReply(call, address, reply)));
+        var request = new JoinRequest
+        {
+            Store = _self,
+            Attempt = _attempt,
+            NewestProtocol = ProtocolVersion.Newest,
+            NeedsAccessControl = NeedsAccessControl,
+        };
+        _peers.Join(address, request, reply => _mailbox.Post(() => OnReply(call, address, reply)));
         return true;
     }
 

@@ -18,6 +18,9 @@ internal sealed class SelfBootstrap(
     private Instant _due = Instant.Zero;
     private Instant? _startedAt;
 
+    /// <summary>When it found all founders empty, for a bootstrap that it must not take part in.</summary>
+    private Instant? _foundOpenAt;
+
     public Instant NextDue => IsSearching ? _due : Instant.Never;
 
     private bool IsSearching =>
@@ -94,6 +97,13 @@ internal sealed class SelfBootstrap(
             return;
         }
 
+        // Not at once: the other founders have to find this one empty too, and an existing cluster may call.
+        if (_foundOpenAt is { } found && now.MsSince(found) >= options.ListenFirstMs)
+        {
+            listener.OnOpenBootstrap();
+            return;
+        }
+
         foreach (string address in Others)
         {
             if (WhyWaitFor(round.Replies.GetValueOrDefault(address)) is { } why)
@@ -109,6 +119,10 @@ internal sealed class SelfBootstrap(
         if (journal.Step == FoundingStep.Prepared)
         {
             ForgetAnOrphanedPlan(round);
+        }
+        else if (options.NeedsAccessControl && _wish.Policy is null)
+        {
+            _foundOpenAt ??= now;
         }
         else if (_wish.Founders[0] != _self)
         {

@@ -51,7 +51,10 @@ public sealed class Policy
 
     public AccessPolicy Message { get; }
 
-    public AccessMode Mode => Message.Mode;
+    public AccessMode Mode => IsAlwaysOn ? AccessMode.On : Message.Mode;
+
+    /// <summary>Whether it is enforced whatever its message says, at a store that must never be open.</summary>
+    public bool IsAlwaysOn { get; init; }
 
     public ulong Version => Message.Version;
 

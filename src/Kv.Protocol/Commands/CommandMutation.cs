@@ -43,6 +43,9 @@ public ref struct CommandMutation
     /// <summary>How long the value lives, from the entry's region time on.</summary>
     public ulong TtlMs { get; set; }
 
+    /// <summary>Of a touch: a key with a lease gets an ordinary TTL, since no lease lasts so long.</summary>
+    public bool EndsLease { get; set; }
+
     /// <summary>Region time at which a lease was seen to be over, unless renewed.</summary>
     public ulong LeaseEnd { get; set; }
 }

@@ -26,7 +26,9 @@ public ref struct CommandReader
         IsPrimaryOnly = (version & PrimaryOnlyBit) != 0;
         Version = (byte)(version & ~PrimaryOnlyBit);
         IsStep = kind == (byte)CommandKind.Step && EntryCodec.BodyVersionOf(Version) != 0;
-        if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
+        bool isWrite = kind == (byte)CommandKind.Write
+            && Version is (> 0 and <= EntryCodec.KeepingVersion) or EntryCodec.LongTouchVersion;
+        if (!IsStep && !isWrite)
         {
             throw new UnknownCommandException(
                 $"command kind {command[0]} version {Version} is not known to this version");
@@ -197,8 +199,9 @@ public ref struct CommandReader
                 mutation.Expected = touched;
                 mutation.ExpectedRevision = touchedRevision;
                 mutation.TtlMs = _reader.ReadVarUInt64();
+                mutation.EndsLease = Version == EntryCodec.LongTouchVersion && mutation.TtlMs > StoredValue.LeaseMsMax;
                 break;
-            case MutationKind.CheckRange when Version >= EntryCodec.RangeVersion:
+            case MutationKind.CheckRange when Version == EntryCodec.RangeVersion:
                 mutation.End = ReadEnd(key);
                 break;
             case EntryCodec.Sweep when Version >= EntryCodec.ExpiringVersion:

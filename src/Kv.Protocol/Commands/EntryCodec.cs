@@ -17,6 +17,7 @@
 //           key, revision (varint), region time of its end (varint).
 // Version 4: the same as 3 with one more kind. Put that keeps the TTL: as a put that ends.
 // Version 5, only in steps: the same as 4 with one more kind. Check of a range: first key, end key.
+// Version 6, only in writes: the same as 4, but a touch beyond the longest lease replaces a lease by an ordinary TTL.
 // Expectation: kind (1 byte: 1 absent, 2 value, 3 revision), then value (length-prefixed) or revision (varint).
 using System.Buffers;
 using Kv.Base;
@@ -54,6 +55,9 @@ public static partial class EntryCodec
 
     /// <summary>The mutations of a step with range intents.</summary>
     public const byte RangeVersion = 5;
+
+    /// <summary>Writes with a touch for longer than a lease can last.</summary>
+    public const byte LongTouchVersion = 6;
 
     /// <summary>
     /// Removes a value if it is still the one of the revision and dead by region time; leaders propose it, and no
@@ -188,6 +192,9 @@ public static partial class EntryCodec
 
     /// <summary>Lets only a primary execute an encoded command (<see cref="ProtocolVersion.OneCluster"/>).</summary>
     public static void MarkPrimaryOnly(Span<byte> command) => command[1] |= CommandReader.PrimaryOnlyBit;
+
+    /// <summary>Changes an encoded write, before it gets any other mark.</summary>
+    public static void MarkLongTouch(Span<byte> command) => command[1] = LongTouchVersion;
 
     /// <summary>Changes an encoded command.</summary>
     public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;

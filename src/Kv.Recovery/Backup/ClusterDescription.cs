@@ -19,7 +19,7 @@ internal static class ClusterDescription
         return Empty() with
         {
             ClusterId = status.ClusterId,
-            Access = policy is null ? null : Access.PolicyJson.Write(policy),
+            Access = policy is null ? null : Access.PolicyJson.WriteManifest(policy),
             IsClosed = policy?.Mode == AccessMode.On,
             Settings = (await settings).Values.Where(static value => value.Set)
                 .ToDictionary(static value => value.Name, static value => value.Value),

@@ -25,12 +25,12 @@ internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, 
             output.Warn($"{backup.Folder} holds no keys; 'kvctl backup list' shows the other backups");
         }
 
-        long sequenceCount = contents.SequenceCount;
-        if (sequenceAdvance is null && unfinished is not { SequenceAdvance: > 0 } && sequenceCount > 0)
+        long advance = sequenceAdvance ?? unfinished?.SequenceAdvance ?? Protocol.SequenceGap.Default;
+        if (sequenceAdvance is null && unfinished is null && contents.SequenceCount > 0)
         {
-            output.Warn(
-                $"the backup holds {QuantityText.Of(sequenceCount, "sequence", "sequences")}: numbers that "
-                    + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
+            output.Note(
+                $"the backup has {QuantityText.Of(contents.SequenceCount, "sequence", "sequences")}; each advances by "
+                    + $"{advance}, and one that the backup lacks starts at 0");
         }
 
         // A resumed restore can give no other moment any more.
@@ -41,8 +41,7 @@ internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, 
 
         if (!isDryRun)
         {
-            await output.ShowAsync(
-                "restoring", counters, () => runner.RunAsync(sequenceAdvance ?? 0, cancellationToken));
+            await output.ShowAsync("restoring", counters, () => runner.RunAsync(advance, cancellationToken));
         }
 
         return runner.EndedCount;

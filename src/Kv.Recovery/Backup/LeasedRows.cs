@@ -3,8 +3,8 @@ using Kv.Client;
 namespace Kv.Recovery.Backup;
 
 /// <summary>
-/// Tells locks from data. Both can have a lease, since a put-if-absent with a TTL creates one. Only the value of a
-/// lock, ticket or registration ends with its holder's mark.
+/// Tells locks from data. Data has a lease if a client before 0.8.0 wrote it by a put-if-absent, or a gRPC caller by
+/// PUT_LEASE. Only the value of a lock, ticket or registration ends with its holder's mark.
 /// </summary>
 internal static class LeasedRows
 {

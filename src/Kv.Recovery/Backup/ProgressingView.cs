@@ -40,7 +40,7 @@ internal sealed class ProgressingView : IAsyncDisposable
 
     public static RecoveryException Stalled(Exception cause) => RecoveryException.Failure(
         $"no row was read for {StallMax.TotalMinutes} minutes, so the stores have released the snapshot; check the "
-            + "disk of the backup, and run the command again",
+            + "disk or program that gets the rows, and run the command again",
         cause);
 
     public async ValueTask DisposeAsync()

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
 using Kv.Client;
+using Kv.Protocol;
 
 namespace Kv.Recovery.Backup;
 
@@ -12,7 +13,7 @@ namespace Kv.Recovery.Backup;
 internal sealed record RestoreMark
 {
     /// <summary>The key that holds it.</summary>
-    public const string Key = "kvctl/restore";
+    public const string Key = ReservedKeys.Restore;
 
     private const string FormatName = "kvctl_restore";
 
@@ -33,7 +34,7 @@ internal sealed record RestoreMark
     /// <summary>The process that restores now.</summary>
     public Guid Run { get; init; }
 
-    public static bool IsOwn(ReadOnlyMemory<byte> key) => key.Span.SequenceEqual("kvctl/restore"u8);
+    public static bool IsOwn(ReadOnlyMemory<byte> key) => ReservedKeys.IsRestore(key.Span);
 
     public static RestoreMark New(BackupManifest manifest, ulong revision) => new()
     {
@@ -112,7 +113,9 @@ internal sealed record RestoreMark
             e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             throw RecoveryException.Failure(
-                $"the reserved key {Key} does not hold the progress of a restore: {e.Message}", e);
+                $"the reserved key {Key} does not hold the progress of a restore ({e.Message}); if it holds "
+                    + "your own data, put that under another key, and delete this one",
+                e);
         }
     }
 }

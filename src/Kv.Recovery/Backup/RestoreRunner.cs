@@ -100,7 +100,7 @@ internal sealed class RestoreRunner(
         backup.ReadRangeAsync(region.Range)
             .Select(row => LeasedRows.AsDataUnlessLock(row, region.Time))
             .Select(row => row.Sequence is { } next
-                ? row with { Sequence = next + Math.Min(claim.SequenceAdvance, long.MaxValue - next) }
+                ? row with { Sequence = Protocol.SequenceGap.Add(next, claim.SequenceAdvance) }
                 : row);
 
     /// <summary>

@@ -59,7 +59,7 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
         ReadOnlyMemory<byte> key = row.Key;
         if (row.Lease is { } lease)
         {
-            var options = new PutOptions { TimeToLive = lease };
+            var options = new PutOptions { TimeToLive = lease, IsLease = true };
             singles.Add(async () => await client.PutIfAbsentAsync(key, value, options, cancellationToken));
         }
         else if (row.Expires is not { } end)

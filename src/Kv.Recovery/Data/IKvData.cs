@@ -1,4 +1,5 @@
 using Kv.Client;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Recovery.Data;
 
@@ -70,8 +71,9 @@ internal interface IKvData : IAsyncDisposable
 
     IAsyncEnumerable<KeyValueRow> ScanAsync(ScanRange range, CancellationToken cancellationToken);
 
-    /// <summary>Scans a range forwards, sequences included, each region as it is at one moment.</summary>
-    IAsyncEnumerable<KeyValueRow> ReadAllAsync(ScanRange range, CancellationToken cancellationToken);
+    /// <summary>Opens a view of a range, with its sequences. It stays open while the counters grow.</summary>
+    Task<IRowSource> OpenViewAsync(
+        ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken);
 
     /// <summary>
     /// The first keys of the regions, in order; the first of them is empty. A hint for cutting work into parts.

@@ -73,7 +73,7 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
             rows,
             new ParallelOptions { MaxDegreeOfParallelism = LeasesAtOnceMax, CancellationToken = cancellationToken },
             async (row, token) => await _client.PutIfAbsentAsync(
-                row.Key, row.Value!.Value, new PutOptions { TimeToLive = row.Lease }, token));
+                row.Key, row.Value!.Value, new PutOptions { TimeToLive = row.Lease, IsLease = true }, token));
 
     public Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken) =>
         RaisedRevisions.RaiseAsync(admin, revision, cancellationToken);

@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using Kv.Client;
+using Kv.Protocol;
 using Kv.Protocol.Watching;
 
 namespace Kv.Recovery.Standby;
@@ -8,7 +9,7 @@ namespace Kv.Recovery.Standby;
 /// <summary>The keys in which a standby keeps all state of its services. They are not copied or exported.</summary>
 internal static class StandbyKeys
 {
-    public const string Prefix = "kvctl/standby/";
+    public const string Prefix = ReservedKeys.StandbyPrefix;
     public const string Role = Prefix + "role";
     public const string Sent = Prefix + "sent";
     public const string Applied = Prefix + "applied";
@@ -19,7 +20,7 @@ internal static class StandbyKeys
 
     private static readonly KeyInterval Own = KeyInterval.Of("kvctl/standby/"u8, "kvctl/standby0"u8);
 
-    public static bool IsOwn(ReadOnlySpan<byte> key) => key.StartsWith(Own.Start.Span);
+    public static bool IsOwn(ReadOnlySpan<byte> key) => ReservedKeys.IsStandby(key);
 
     /// <summary>The parts of a range that are the users'.</summary>
     public static IEnumerable<KvRange> Outside(KeyInterval range) =>

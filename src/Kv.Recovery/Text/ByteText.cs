@@ -172,10 +172,14 @@ internal static class ByteText
 
     private static bool NeedsPrefix(string text) =>
         text.Length == 0
-        || text[0] == '-'
+        || (text[0] == '-' && !IsNegativeNumber(text))
         || char.IsWhiteSpace(text[0])
         || char.IsWhiteSpace(text[^1])
         || HasForm(text);
+
+    /// <summary>No option begins with a digit, so a command line takes such a text as it is.</summary>
+    private static bool IsNegativeNumber(string text) => text is ['-', >= '0' and <= '9', ..]
+        && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _);
 
     private static string Shorten(string text) => text.Length <= 40 ? text : text[..40] + "…";
 }

@@ -33,6 +33,12 @@ internal sealed class AccessService(AdminService admin, bool asksForCertificates
             throw Refusal.Of(StatusCode.FailedPrecondition, Exposed);
         }
 
+        if (request.Policy is { Mode: not AccessMode.On } && store.Policy.Current.Message.Mode == AccessMode.On
+            && FindStoreThatNeedsAccessControl(store) is { } needy)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, OpenClusters.WhyNotSwitch($"store {needy}"));
+        }
+
         bool addsCertificate =
             CertificatesOf(request.Policy).Except(CertificatesOf(store.Policy.Current.Message)).Any();
         string user = CallGuard.UserOf(context).User.Name;
@@ -61,6 +67,10 @@ internal sealed class AccessService(AdminService admin, bool asksForCertificates
 
     private static IEnumerable<string> CertificatesOf(AccessPolicy? policy) =>
         policy?.Users.SelectMany(static user => user.Certificates) ?? [];
+
+    private ulong? FindStoreThatNeedsAccessControl(LocalStore store) => store.Policy.NeedsAccessControl
+        ? admin.Serving().Identity.Self.Id
+        : OthersOf(store).Cast<ulong?>().FirstOrDefault(id => store.Policy.NewsOf(id!.Value).NeedsAccessControl);
 
     private IEnumerable<ulong> OthersOf(LocalStore store)
     {

@@ -17,6 +17,7 @@ internal sealed class StoreAccess : IAsyncDisposable
     private const int FlushMs = 200;
     private const int LastFlushMs = 3_000;
 
+    private readonly string? _directory;
     private readonly string? _tokenPath;
     private readonly Maintenance _maintenance;
     private readonly ILogger _log;
@@ -29,6 +30,7 @@ internal sealed class StoreAccess : IAsyncDisposable
     {
         _maintenance = maintenance;
         _log = log;
+        _directory = folder.IsOnDisk ? options.Data : null;
         _tokenPath = folder.IsOnDisk ? Path.Combine(options.Data, Tokens.StoreFile) : null;
         string? auditPath = options.AuditFile ?? (folder.IsOnDisk ? Path.Combine(options.Data, "audit.log") : null);
         _audit = auditPath is null ? null : new AuditLog(auditPath, TimeProvider.System, log);
@@ -38,7 +40,8 @@ internal sealed class StoreAccess : IAsyncDisposable
         Policy = new LocalPolicy
         {
             IsExposed = options.IsExposed,
-            OnDurable = SaveToken,
+            NeedsAccessControl = options.NeedsAccessControl,
+            OnDurable = SaveFiles,
         };
 
         // An undecided bootstrap may still be given up, with its policy.
@@ -103,8 +106,15 @@ internal sealed class StoreAccess : IAsyncDisposable
 
     private string? ReadToken() => File.Exists(_tokenPath) ? File.ReadAllText(_tokenPath).Trim() : null;
 
-    private void SaveToken(AccessPolicy policy)
+    private void SaveFiles(AccessPolicy policy)
     {
+        if (Policy.NeedsAccessControl && policy.Mode != AccessMode.On)
+        {
+            _log.LogError(
+                "this store still enforces the policy, and will not start again: {Why}",
+                OpenClusters.WhyNotStart("it"));
+        }
+
         try
         {
             if (_tokenPath is not null && ReadToken() != policy.StoreToken)
@@ -112,6 +122,11 @@ internal sealed class StoreAccess : IAsyncDisposable
                 using FileStream file = ThisSystem.Files.OpenPrivate(_tokenPath, FileMode.Create);
                 file.Write(Encoding.ASCII.GetBytes(policy.StoreToken + "\n"));
                 file.Flush(flushToDisk: true);
+            }
+
+            if (_directory is not null && Policy.NeedsAccessControl)
+            {
+                OpenClusterCheck.Note(_directory, policy.Mode);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -83,9 +83,13 @@ internal sealed class DataFolder : IDisposable
         IDisposable? folderLock = null;
         try
         {
-            FolderMark.Judge(files, path, out _);
+            bool isEmpty = FolderMark.Judge(files, path, out _) == FolderKind.Empty;
             files.CreateDirectory(path);
             folderLock = files.LockDirectory(path);
+            if (options.NeedsAccessControl && !isEmpty)
+            {
+                OpenClusterCheck.RunBeforeOpening(path);
+            }
 
             // The first of all: a store that was full needs room to start.
             var reserve = new DiskReserve(
@@ -113,6 +117,8 @@ internal sealed class DataFolder : IDisposable
                 FolderMark.Write(files, path);
             }
 
+            // An earlier release has created it with the process's umask.
+            ThisSystem.Files.CloseDirectory(Path.Combine(path, EngineName));
             return new DataFolder(options, files, path, folderLock, engine, reserve);
         }
         catch (Exception e)

@@ -78,7 +78,9 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
         engine.Write(batch, sync: true);
     }
 
-    public FoundingRecord Load()
+    public FoundingRecord Load() => LoadFounding(engine);
+
+    public static FoundingRecord LoadFounding(IEngineReader engine)
     {
         byte[]? bytes = engine.Get(ColumnFamily.Meta, FoundingKey);
         return bytes is null ? new FoundingRecord() : FoundingRecord.Parser.ParseFrom(bytes);

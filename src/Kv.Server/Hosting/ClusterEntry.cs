@@ -1,7 +1,7 @@
 // Owns how a store comes to its cluster: by its data directory, by a bootstrap, or by joining.
-using Google.Protobuf;
 using Kv.Base;
 using Kv.Placement.Founding;
+using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
@@ -97,10 +97,14 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         {
             OnWaiting("waiting for init: kvctl cluster init");
         }
+        else if (_options is { NeedsAccessControl: true, AdminTokenFile: null })
+        {
+            OnOpenBootstrap();
+        }
         else
         {
             OnWaiting("bootstrapping a single-store cluster");
-            _ = FoundAloneAsync();
+            _ = FoundAloneAsync(Founders.RequestOf(_options with { Founders = [_options.PeerAddress] }));
         }
 
         _stopFounding = _host.Run(Founding);
@@ -136,6 +140,9 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         }
     }
 
+    public void OnOpenBootstrap() =>
+        _failed.TrySetResult(new StartException(ExitCode.Configuration, OpenClusters.WhyNotBootstrap("this store")));
+
     public void OnClusterFound(IReadOnlyList<string> seeds)
     {
         IdentityRecord identity = _meta.LoadIdentity();
@@ -152,6 +159,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             _loggers.CreateLogger("join"))
         {
             OnFailure = OnJoinFailed,
+            NeedsAccessControl = _options.NeedsAccessControl,
         });
     }
 
@@ -212,6 +220,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             Joining = identity.ClusterId == 0 && OnlyJoins,
             SelfBootstrap = bootstraps ? Founders.RequestOf(_options) : null,
             ListenFirstMs = _options.ListenFirstMs,
+            NeedsAccessControl = _options.NeedsAccessControl,
             JoinedClusterId = joined ? identity.ClusterId : 0,
             JoinedStoreId = joined ? identity.StoreId : 0,
         };
@@ -238,12 +247,12 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     }
 
     /// <summary>Nobody awaits it, so its failure stops the store.</summary>
-    private async Task FoundAloneAsync(bool again = false)
+    private async Task FoundAloneAsync(InitRequest request, bool again = false)
     {
         try
         {
             _options.BeforeTurn?.Invoke("bootstrap");
-            await BeginAloneAsync(again);
+            await BeginAloneAsync(request, again);
         }
         catch (Exception e)
         {
@@ -251,7 +260,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         }
     }
 
-    private async Task BeginAloneAsync(bool again)
+    private async Task BeginAloneAsync(InitRequest request, bool again)
     {
         if (again || _options.Engine != EngineKind.Memory)
         {
@@ -264,10 +273,6 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         }
 
         Volatile.Write(ref _foundedAlone, NowMs);
-        var request = new InitRequest();
-        request.Founders.Add(_options.PeerAddress);
-        request.InitialSplitKeys.AddRange(
-            _options.InitialSplitKeys.Select(static key => ByteString.CopyFrom(key)));
         Founding.InitUnlessAsked(request, reply =>
         {
             if (reply.Refusal is { } refusal)
@@ -279,7 +284,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
                 // Somebody founds a cluster with this store. If nothing comes of it, it is alone after all.
                 _log.LogInformation("not bootstrapping a single-store cluster yet: {Why}", reply.Failure);
                 Volatile.Write(ref _foundedAlone, 0);
-                _ = FoundAloneAsync(again: true);
+                _ = FoundAloneAsync(request, again: true);
             }
         });
     }
@@ -298,6 +303,13 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         {
             _failed.TrySetResult(
                 new StartException(ExitCode.Refused, $"the cluster rejects this store: {reply.Refusal}"));
+            return;
+        }
+
+        // Placement rejects it before it gives an id, unless it runs on a store of 0.7.0.
+        if (_options.NeedsAccessControl && joined.Policy?.Mode != AccessMode.On)
+        {
+            _failed.TrySetResult(new StartException(ExitCode.Refused, OpenClusters.WhyNotJoin("this store")));
             return;
         }
 

@@ -115,6 +115,7 @@ internal sealed class ServerProcess : IDisposable
             var maintenance = new Maintenance(errors.Report) { BeforeStep = options.BeforeTurn };
             DataFolder folder = DataFolder.Open(
                 options, faults is null ? files : new FaultInjectingFileSystem(files, faults), maintenance);
+            RequireClosed(options, folder);
             using var process = new ServerProcess(options, tls, folder, maintenance, own) { OnStopStep = onStopStep };
             return await process.RunAsync(errors, stop);
         }
@@ -140,6 +141,22 @@ internal sealed class ServerProcess : IDisposable
     }
 
     public void Dispose() => _calls.Dispose();
+
+    private static void RequireClosed(ServerOptions options, DataFolder folder)
+    {
+        try
+        {
+            if (options.NeedsAccessControl && folder.IsOnDisk)
+            {
+                OpenClusterCheck.Run(options.Data, folder.Engine);
+            }
+        }
+        catch (StartException)
+        {
+            folder.Dispose();
+            throw;
+        }
+    }
 
     /// <summary>The faults that a test asked for; null in every other life.</summary>
     private static FaultPlan? ReadFaults(ILogger log)

@@ -1,5 +1,5 @@
-// Owns the HTTP port: health, readiness, status, metrics and the API. Plaintext requests over loopback that name a
-// foreign host are refused, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
+// Owns the HTTP port: health, readiness, status, metrics and the API. Plaintext requests that name a foreign host are
+// rejected, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
 using System.Net;
 using System.Text;
 using Kv.Protocol;
@@ -31,10 +31,13 @@ internal sealed class HttpEndpoints(
 
     private Task RouteAsync(HttpContext http, PortCall call)
     {
-        if (!http.Request.IsHttps && IsLoopback(http.Connection.LocalIpAddress) && !IsOurHost(http.Request.Host.Host))
+        // Load balancers probe with a name of their own, and a probe shows no data.
+        bool isProbe = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz";
+        if (!http.Request.IsHttps && !isProbe && !IsOurHost(http.Request.Host.Host))
         {
             return WriteAsync(http, StatusCodes.Status421MisdirectedRequest, Plain,
-                "over loopback, call this KvStore port by localhost, an IP address or the host in advertise.http\n");
+                "call this KvStore port by localhost, an IP address or the host in advertise.http, or add the name "
+                    + "to the setting http.hosts\n");
         }
 
         if (HttpApi.TargetOf(http) is { } target)
@@ -48,7 +51,7 @@ internal sealed class HttpEndpoints(
             return WriteAsync(http, StatusCodes.Status405MethodNotAllowed, Plain, "only GET\n");
         }
 
-        bool isOpen = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz" or "/";
+        bool isOpen = isProbe || http.Request.Path.Value == "/";
         if (options.TlsOfClients == CallerCertificate.Client && !isOpen && http.Connection.ClientCertificate is null)
         {
             return WriteAsync(http, StatusCodes.Status403Forbidden, Plain,
@@ -78,14 +81,12 @@ internal sealed class HttpEndpoints(
         };
     }
 
-    private static bool IsLoopback(IPAddress? address) => address is null
-        || IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
-
     private bool IsOurHost(string host) =>
         host.Length == 0
         || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || IPAddress.TryParse(host.Trim('[', ']'), out _)
-        || options.HttpAddress.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase);
+        || options.HttpAddress.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase)
+        || options.HttpHosts.Contains(host, StringComparer.OrdinalIgnoreCase);
 
     private string? WhyNotPrimary() => site() switch
     {

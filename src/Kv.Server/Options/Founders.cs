@@ -50,9 +50,11 @@ internal static class Founders
             throw Invalid("engine memory serves a cluster of this store alone: it takes no cluster.founders");
         }
 
-        if (options.AdminTokenFile is not null && options.Founders.Count == 0)
+        if (options.AdminTokenFile is not null && options.Founders.Count == 0 && BootstrapsAloneBy(options) is null)
         {
-            throw Invalid("cluster.adminTokenFile needs cluster.founders");
+            throw Invalid(
+                "cluster.adminTokenFile is for a store that bootstraps by itself; a joining store needs none, and a "
+                    + "waiting one gets its administrator from 'kvctl cluster init --admin'");
         }
 
         if (options.AdminTokenFile is not null && options.IsExposed)

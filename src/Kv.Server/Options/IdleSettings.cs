@@ -29,6 +29,7 @@ internal static class IdleSettings
             "tls.clients" when options is { Tls: null, TlsOfClients: CallerCertificate.Optional } => "TLS is off",
             "tls.peerHosts" when options.Tls is null => "TLS is off",
             "listen.allowPlaintext" when options is { AllowPlaintext: true, Tls: not null } => "all ports use TLS",
+            "http.hosts" when options.Tls is not null => "with TLS, the certificate has the store's names",
             "access.auditFile" when policy.Version == 0 => "the cluster has no users or roles yet",
             "access.staleMaxMs" when options.Store.PolicyStaleMsMax > 0 && policy.Mode != AccessMode.On =>
                 "access control is not on",

@@ -202,7 +202,7 @@ internal static partial class OptionsReader
                 throw new StartException(
                     ExitCode.Configuration,
                     $"{keys[i]} {points[i]} can be reached from outside without TLS: set tls.certificate, or "
-                    + "set listen.allowPlaintext to true if you want that");
+                    + "set listen.allowPlaintext and access.allowOpen to true if you want an open cluster");
             }
 
             for (int j = 0; j < i; j++)

@@ -45,7 +45,13 @@ public sealed record ServerOptions
     /// <summary>Listening on other than loopback addresses without TLS was asked for on purpose.</summary>
     public bool AllowPlaintext { get; init; }
 
+    /// <summary>The cluster may serve callers from other machines without any credentials.</summary>
+    public bool AllowOpen { get; init; }
+
     public bool HasHttpApi { get; init; }
+
+    /// <summary>Further names by which the HTTP port may be called without TLS.</summary>
+    internal IReadOnlyList<string> HttpHosts { get; init; } = [];
 
     /// <inheritdoc cref="Engine.RocksDb.RocksDbEngineOptions.BlobBytesMin"/>
     public long BlobBytesMin { get; init; } = 32 << 10;
@@ -86,8 +92,14 @@ public sealed record ServerOptions
     internal IReadOnlyList<string> Seeds => [.. Join.Union(Founders)];
 
     /// <summary>Whether a port can be reached from other machines without TLS.</summary>
-    internal bool IsExposed => Tls is null
-        && !Array.TrueForAll([ListenClient, ListenPeer, ListenHttp], static port => IPAddress.IsLoopback(port.Address));
+    internal bool IsExposed => Tls is null && (ServesOtherMachines || !IPAddress.IsLoopback(ListenPeer.Address));
+
+    /// <summary>Whether other machines can call the store without a certificate.</summary>
+    internal bool AcceptsStrangers =>
+        IsExposed || (ServesOtherMachines && TlsOfClients != Ports.CallerCertificate.Client);
+
+    /// <summary>See <see cref="Protocol.Access.OpenClusters"/>.</summary>
+    internal bool NeedsAccessControl => AcceptsStrangers && !AllowOpen;
 
     /// <summary>An empty folder waits for init instead of founding a cluster of this store alone.</summary>
     public bool WaitForInit { get; init; }
@@ -178,4 +190,7 @@ public sealed record ServerOptions
     public string PeerAddress => AdvertisePeer ?? SettingText.Format(ListenPeer);
 
     public string HttpAddress => AdvertiseHttp ?? SettingText.Format(ListenHttp);
+
+    private bool ServesOtherMachines =>
+        !IPAddress.IsLoopback(ListenClient.Address) || !IPAddress.IsLoopback(ListenHttp.Address);
 }

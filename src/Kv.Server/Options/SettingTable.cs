@@ -33,6 +33,8 @@ internal static class SettingTable
             (o, v) => o with { FramesPeers = SettingText.OneOf(v, "framed", "grpc") == "framed" }),
         One("http.api", "serve reads and writes under /v1 on the HTTP port",
             (o, v) => o with { HasHttpApi = SettingText.Flag(v) }),
+        Many("http.hosts", "further names by which the HTTP port may be called without TLS",
+            (o, v) => o with { HttpHosts = [.. v.Select(Host)] }),
         One("tls.certificate", "PEM file with this store's certificate: TLS on all ports",
             (o, v) => o with { TlsCertificate = LocalPath(v, "a file") }),
         One("tls.key", "PEM file with the private key, if it is not in the certificate file",
@@ -49,6 +51,8 @@ internal static class SettingTable
                     _ => Ports.CallerCertificate.Client,
                 },
             }),
+        One("access.allowOpen", "serve other machines without client certificates and without access control",
+            (o, v) => o with { AllowOpen = SettingText.Flag(v) }),
         One("access.auditFile", "the audit log", (o, v) => o with { AuditFile = LocalPath(v, "a file") }),
         One("access.staleMaxMs", "in mode on, serve no data after so long without placement; 0 = no limit",
             (o, v) => o with { Store = o.Store with { PolicyStaleMsMax = SettingText.Ms(v, 0, int.MaxValue) } }),
@@ -268,7 +272,12 @@ internal static class SettingTable
             try
             {
                 string text = CommonFiles.ReadStrictText(path, SplitKeysBytesMax);
-                values = [.. StrictText.Lines(text).Where(static line => line.Length > 0)];
+                values =
+                [
+                    .. StrictText.Lines(text)
+                        .Select(static line => line.StartsWith("text:", StringComparison.Ordinal) ? line : line.Trim())
+                        .Where(static line => line.Length > 0),
+                ];
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
             {

@@ -167,6 +167,12 @@ internal static class RoutedWrites
                 "a range delete runs region by region: send it alone, with only its bounds and no idempotency key");
         }
 
+        // A message cannot tell an empty bound from a missing one, so only the widest delete has to be named.
+        if (range.All != (range.Key.IsEmpty && range.EndKey.IsEmpty))
+        {
+            throw GatewayException.Invalid("a range delete needs key or end_key; to delete every key, set only all");
+        }
+
         for (ByteString next = range.Key; ;)
         {
             var slice = new DeleteRangeOperation(next.Span, range.EndKey.Span) { TimeoutMs = call.LeftMs };

@@ -144,7 +144,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         if (who.Rights.FindMissing(request) is { } missing && !DemotionGrants.IsValid(request, who, UnixMs()))
         {
             // A transaction asks for its status when its commit is in doubt, and stays so.
-            RegionError? denial = Deny(who, NameOf(request), missing);
+            RegionError? denial = Deny(who, NameOf(request), missing, isOfRegion: request.RegionId != 0);
             denial?.MaybeApplied = request.Step is { Kind: StepKind.Ask };
             return denial;
         }
@@ -168,10 +168,10 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     }
 
     /// <summary>Checks one right, of a call or of a stream that is open already. Null = admitted.</summary>
-    public RegionError? Admit(string call, Need need) =>
+    public RegionError? Admit(string call, Need need, bool isOfRegion = false) =>
         need.Key is not null && guard.Local.WhyUnsure is { } why ? NotReady(why)
         : guard.Local.Current.Mode != AccessMode.Off && Identity is var who && !who.Rights.Allows(need)
-            ? Deny(who, call, need)
+            ? Deny(who, call, need, isOfRegion)
         : null;
 
     /// <summary>Counts a poll or a routed watch until the returned action is called. Null = it is rejected.</summary>
@@ -273,8 +273,12 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
 
     private long UnixMs() => guard.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    private RegionError? Deny(Identity who, string call, Need need)
+    /// <summary>The range of a request for one region ends at its bounds, which may be others' keys.</summary>
+    private RegionError? Deny(Identity who, string call, Need need, bool isOfRegion)
     {
+        string right = isOfRegion && need.End is not null
+            ? $"the right {Need.NameOf(need.Right)} on some keys of the requested range"
+            : need.ToString();
         bool isOn = who.Policy.Mode == AccessMode.On;
         bool isKnown = who.Credential.Length > 0;
         guard.Audit(new(who, address, call, isOn ? AuditOutcome.Denied : AuditOutcome.WouldDeny, need));
@@ -288,9 +292,9 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
             {
                 Message = "access denied: " + (
                     need.Right == Need.NoRule ? "this store knows no such request"
-                    : isKnown ? $"user {who.User.Name} lacks {need}"
+                    : isKnown ? $"user {who.User.Name} lacks {right}"
                     : _token is not null ? "the token is unknown or has expired"
-                    : $"the caller has no token and no user's certificate, and the user anonymous lacks {need}"),
+                    : $"the caller has no token and no user's certificate, and the user anonymous lacks {right}"),
                 InvalidRequest = new InvalidRequest { Denied = isKnown ? Denial.NoRight : Denial.Unauthenticated },
             };
     }
@@ -309,9 +313,8 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         public void OnResponse(Response response)
         {
             ended?.Invoke();
-            inner.OnResponse(response.Changes is not null && caller.Admit("watch", need) is { } error
-                ? new Response { Id = response.Id, Error = error }
-                : response);
+            RegionError? error = response.Changes is null ? null : caller.Admit("watch", need, isOfRegion: true);
+            inner.OnResponse(error is null ? response : new Response { Id = response.Id, Error = error });
         }
     }
 }

@@ -35,6 +35,9 @@ public sealed class LocalPolicy
     /// <summary>This store listens beyond loopback without TLS.</summary>
     public bool IsExposed { get; init; }
 
+    /// <summary>See <see cref="OpenClusters"/>. This store then enforces every policy, also one that is off.</summary>
+    public bool NeedsAccessControl { get; init; }
+
     /// <summary>Receives each policy that is on disk. It may block.</summary>
     public Action<AccessPolicy>? OnDurable { get; init; }
 
@@ -63,7 +66,7 @@ public sealed class LocalPolicy
         WhyUnsure = Starting;
         if (engine.Get(ColumnFamily.Meta, MetaKeys.Policy) is { } row)
         {
-            _current = new Policy(AccessPolicy.Parser.ParseFrom(row));
+            _current = Enforced(AccessPolicy.Parser.ParseFrom(row));
             Confirm(_current.Message);
         }
         else if (storeToken is not null)
@@ -79,7 +82,7 @@ public sealed class LocalPolicy
         {
             if (policy.Version > _current.Version)
             {
-                _current = new Policy(policy);
+                _current = Enforced(policy);
                 OnNewer?.Invoke(policy);
             }
         }
@@ -90,4 +93,7 @@ public sealed class LocalPolicy
         OnDurable?.Invoke(policy);
         _durable = policy;
     }
+
+    /// <summary>The mode may have been switched off while this store was down, and could not object.</summary>
+    private Policy Enforced(AccessPolicy policy) => new(policy) { IsAlwaysOn = NeedsAccessControl };
 }

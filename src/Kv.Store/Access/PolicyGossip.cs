@@ -31,7 +31,13 @@ internal sealed class PolicyGossip(LocalPolicy local, long staleMsMax)
             return null;
         }
 
-        PolicyNews news = new() { Version = policy.Version, Confirmed = local.Confirmed, IsExposed = local.IsExposed };
+        var news = new PolicyNews
+        {
+            Version = policy.Version,
+            Confirmed = local.Confirmed,
+            IsExposed = local.IsExposed,
+            NeedsAccessControl = local.NeedsAccessControl,
+        };
         if (isHeard && local.NewsOf(to.Value).Version < policy.Version)
         {
             (ulong version, Instant due) = _sends.GetValueOrDefault(to);

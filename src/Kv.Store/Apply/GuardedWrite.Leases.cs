@@ -21,7 +21,7 @@ internal sealed partial class GuardedWrite
         // The value stays, with its revision, and ends later.
         _staged.Touch(key);
         ReadOnlySpan<byte> value = StoredValue.Read(ReadValue(key), out ulong revision, out ulong expiry);
-        bool isLease = (expiry & StoredValue.Lease) != 0;
+        bool isLease = (expiry & StoredValue.Lease) != 0 && !mutation.EndsLease;
         ulong ttlMs = isLease ? Math.Min(mutation.TtlMs, uint.MaxValue) : mutation.TtlMs;
         ulong end = EndAfter(key, ttlMs, isLease);
         ulong kept = isLease ? StoredValue.Lease | ttlMs : end;

@@ -6,6 +6,7 @@ using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.Raft.V1;
 using Kv.Raft;
+using Kv.Store.Changes;
 using Kv.Store.Meta;
 
 namespace Kv.Store.Apply;
@@ -98,6 +99,7 @@ internal sealed partial class RegionApplier
         _state = _state with { Revision = _state.Revision + (1UL << 32), Kept = default };
         _once = null;
         Holds.Take((Holds, next));
+        RecoveredSequences.Advance(from, to, batch);
 
         // Its log has come to no merge: the neighbour that waits for it has to hear so.
         Record = Record with

@@ -134,7 +134,15 @@ internal sealed class RegionLoad
 
         return samples.Count(sample => sample.IsCutBy(middle)) * RequestsPerCutMin > samples.Length
             ? (null, $"the scans or transactions of region {region.Id} span its busy keys, so a split would slow them")
-            : (middle, "");
+            : (ShortestBound(middle, samples, region), "");
+    }
+
+    /// <summary>Every user can see a bound. This one divides the samples as the key does.</summary>
+    private static byte[] ShortestBound(byte[] key, LoadSample[] samples, RegionDescriptor region)
+    {
+        byte[]? below = samples.SelectMany(static sample => new[] { sample.Key, sample.First, sample.Last })
+            .Append(region.Start).Where(other => other.AsSpan().SequenceCompareTo(key) < 0).Max(KeyOrder.Instance);
+        return KeyOrder.Separator(below, key);
     }
 
     /// <summary>Null = nearly all samples are of one key, or there are too few.</summary>

@@ -9,9 +9,6 @@ internal static class MutationChecks
 {
     private static readonly ulong TtlMsMax = (ulong)Limits.TimeToLiveMax.TotalMilliseconds;
 
-    /// <summary>Seven days: whoever holds a lease renews it.</summary>
-    private const ulong LeaseMsMax = 7UL * 24 * 3_600 * 1_000;
-
     /// <summary>Checks a key that is read or deleted.</summary>
     public static RegionError? KnownKey(ReadOnlySpan<byte> key, Limits limits) => Key(key, limits.KnownKeyBytesMax);
 
@@ -127,7 +124,7 @@ internal static class MutationChecks
     {
         MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs == 0 || mutation.TtlMs > TtlMsMax =>
             Errors.Invalid("ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
-        MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
+        MutationKind.PutLease when mutation.TtlMs is 0 or > StoredValue.LeaseMsMax => Errors.Invalid(
             "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
         _ when mutation.TtlMs > TtlMsMax => Errors.Invalid(
             "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; at most 100 years are allowed"),
@@ -190,6 +187,7 @@ internal static class MutationChecks
             { Number: not 0 } when !row.Takes(MutationFields.Number) => "number",
             { TtlMs: not 0 } when !row.Takes(MutationFields.TtlMs) => "ttl_ms",
             { Value.IsEmpty: false } when !row.Takes(MutationFields.Value) => "value",
+            { All: true, Kind: not MutationKind.DeleteRange } => "all",
             _ => null,
         };
         return field is null

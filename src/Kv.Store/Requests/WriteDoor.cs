@@ -81,6 +81,11 @@ internal sealed class WriteDoor(
 
         ArraySegment<byte> command =
             EntryCodec.EncodeWriteWithRoom(identity, keys, write.Mutations, ends, write.FirstIndex);
+        if (HasLongTouch(write.Mutations) && context.Protocol.Current >= ProtocolVersion.OneCluster)
+        {
+            EntryCodec.MarkLongTouch(command);
+        }
+
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         MarkSites(request, command);
@@ -350,6 +355,19 @@ internal sealed class WriteDoor(
         for (int i = 0; i < mutations.Count; i++)
         {
             if (mutations[i].Key.Length + mutations[i].EndKey.Length > OutcomeKeyBytesMax)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool HasLongTouch(IReadOnlyList<Mutation> mutations)
+    {
+        for (int i = 0; i < mutations.Count; i++)
+        {
+            if (mutations[i] is { Kind: MutationKind.Touch, TtlMs: > StoredValue.LeaseMsMax })
             {
                 return true;
             }

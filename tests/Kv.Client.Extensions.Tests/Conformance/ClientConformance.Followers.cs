@@ -43,7 +43,7 @@ public abstract partial class ClientConformance
         await using KvMirror mirror = await Kv.MirrorAsync("", bytesMax: 2_000, Ct);
         IReadOnlyDictionary<KvBytes, KeyValueEntry> before = mirror.Rows;
 
-        await Kv.DeleteRangeAsync(new KvRange("b", ""), Ct);
+        await Kv.DeleteRangeAsync(KvRange.From("b"), Ct);
         await Kv.PutAsync("y", "4", Ct);
         await mirror.SyncAsync(Ct);
 

@@ -79,9 +79,85 @@ public abstract partial class ClientConformance : IAsyncLifetime
         List<KeyValueEntry> rows = await Kv.ScanAsync(Ct).ToListAsync(Ct);
         Assert.Equal(["3", "5", "6", "4"], rows.Select(row => row.ValueText));
         Assert.All(rows, row => Assert.InRange(row.TimeToLive!.Value.TotalMinutes, 30, 60));
-        await Kv.IncrementAsync("n", Ct);
+        await Kv.PutAsync("n", "6", Ct);
         await Kv.PutAsync("n", "7", Keep, Ct);
         Assert.Null((await Kv.GetWithRevisionAsync("n", Ct))!.Value.TimeToLive);
+    }
+
+    [Fact]
+    public async Task UpdatesAndIncrements_KeepTheTtl_UnlessTheirOptionsSetOrRemoveIt()
+    {
+        async Task<double?> MinutesLeftAsync() =>
+            (await Kv.GetWithRevisionAsync("n", Ct))!.Value.TimeToLive?.TotalMinutes;
+        await Kv.PutAsync("n", "1", Hour, Ct);
+
+        await Kv.IncrementAsync("n", Ct);
+        await Kv.UpdateAsync("n", old => old, Ct);
+        await Kv.UpdateJsonAsync<int>("n", n => n + 1, Ct);
+        await Kv.UpdateJsonAsync<int>("n", n => n + 1, new PutOptions { ReplaceDocument = true }, Ct);
+        await Kv.TransactAsync(tx => tx.UpdateJsonAsync<int>("n", n => n + 1), Ct);
+
+        Assert.Equal("5", await Kv.GetTextAsync("n", Ct));
+        Assert.InRange(await MinutesLeftAsync() ?? 0, 30, 60);
+        await Kv.IncrementAsync("n", 1, new PutOptions { TimeToLive = TimeSpan.FromHours(3) }, Ct);
+        Assert.InRange(await MinutesLeftAsync() ?? 0, 150, 180);
+        await Kv.IncrementAsync("n", 1, new PutOptions { KeepTimeToLive = false }, Ct);
+        Assert.Null(await MinutesLeftAsync());
+    }
+
+    [Fact]
+    public async Task PutIfAbsent_HasAnOrdinaryTtl_BeyondTheLongestLease()
+    {
+        var year = new PutOptions { TimeToLive = TimeSpan.FromDays(365) };
+
+        Assert.True((await Kv.PutIfAbsentAsync("code", "1", year, Ct)).Applied);
+        ConditionalReceipt second = await Kv.PutIfAbsentAsync("code", "2", year, Ct);
+
+        Assert.Equal((false, "1"), (second.Applied, Encoding.UTF8.GetString(second.Current!.Value.Value)));
+        await using KvView view = await Kv.OpenViewAsync(KvRange.All, Ct);
+        Assert.True(await view.ReadRowsAsync(Ct).SingleAsync(Ct) is { Lease: null, Expires: not null });
+    }
+
+    [Fact]
+    public async Task Touch_ForLongerThanALeaseLasts_GivesTheWholeTime()
+    {
+        await using KvLock held = await Kv.LockAsync("lock", TimeSpan.FromHours(1), Ct);
+
+        await Kv.TouchAsync("lock", KvExpectation.Revision(held.Token), TimeSpan.FromDays(365), Ct);
+
+        Assert.InRange((await Kv.GetWithRevisionAsync("lock", Ct))!.Value.TimeToLive!.Value.TotalDays, 364, 365);
+    }
+
+    [Fact]
+    public async Task BatchWithAConditionOverTwoRegions_AppliesAllOrNothing()
+    {
+        await PutAllAsync("b", "z");
+        await using KvLock held = await Kv.LockAsync("a-lock", TimeSpan.FromHours(1), Ct);
+        KvExpectation one = KvExpectation.Value("1");
+
+        BatchResult failed = await Kv.BatchAsync(new WriteBatch().Put("a", "2").PutIfAbsent("z", "2"), Ct);
+        BatchResult applied = await Kv.BatchAsync(
+            new WriteBatch().Require(held).CompareAndDelete("b", one).Put("y", "1").CompareAndPut("y", one, "2"), Ct);
+
+        KvConflict conflict = Assert.Single(Assert.Single(failed.Parts).Conflicts);
+        Assert.Equal("z"u8.ToArray(), conflict.Key.ToArray());
+        Assert.Equal("1"u8.ToArray(), conflict.Current!.Value.Value);
+        Assert.Equal((false, false, true), (failed.AllApplied, failed.MaybeApplied, applied.AllApplied));
+        Assert.Equal(["a-lock", "y", "z"], await KeysAsync());
+        Assert.Equal("2", await Kv.GetTextAsync("y", Ct));
+    }
+
+    [Fact]
+    public async Task BatchWithACondition_BeyondATransactionsLimits_IsRejectedAlsoInOneRegion()
+    {
+        var batch = new WriteBatch().PutIfAbsent("a", "1");
+        Enumerable.Range(0, 1_000).ToList().ForEach(i => batch.Put($"a{i}", "1"));
+
+        KvInvalidRequestException error =
+            await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await Kv.BatchAsync(batch, Ct));
+
+        Assert.Contains("1001 keys, the limit is 1000", error.Message);
+        Assert.Empty(await KeysAsync());
     }
 
     [Fact]
@@ -130,9 +206,9 @@ public abstract partial class ClientConformance : IAsyncLifetime
         await Kv.DeleteRangeAsync(KvRange.Prefix("a/"), Ct);
         BatchResult result = await Kv.BatchAsync(new WriteBatch().PutIfAbsent("b", "2").Put("y", "1"), Ct);
 
-        Assert.Equal(["b", "y", "z"], await KeysAsync());
+        Assert.Equal(["b", "z"], await KeysAsync());
         Assert.Equal("b"u8.ToArray(), Assert.Single(result.Parts[0].Conflicts).Key.ToArray());
-        Assert.Equal("y"u8.ToArray(), result.Parts[1].FirstKey.ToArray());
+        Assert.Equal("y"u8.ToArray(), result.Parts[0].LastKey.ToArray());
         Assert.Equal(["a/1", "a/2", "b"], await view.ScanAsync(Ct).Select(row => row.KeyText).ToListAsync(Ct));
         Assert.Equal((1, null), (await view.GetJsonAsync<int>("a/1", Ct), await view.GetAsync("a", Ct)));
         await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await view.GetAsync("z", Ct));

@@ -36,7 +36,7 @@ internal static class CallRows
         ("1", "KvLock", "DisposeAsync"),
         ("1", "KvRegistration", "DisposeAsync"),
         ("1", "KvClient", "ConnectAsync"),
-        ("1", "KvRange", "Prefix Key Contains"),
+        ("1", "KvRange", "Prefix From Before Key Contains"),
         ("1", "KvTuple", "Pack Unpack Range"),
         ("1", "KvBytes", "Slice ToArray"),
         ("1", "KvExpectation", "Value Revision"),

@@ -158,7 +158,7 @@ public sealed class EveryCallTests
             && !type.IsAssignableTo(typeof(Delegate));
         bool isPrefixOfARead = method.Name is "ScanPrefixAsync" or "MirrorAsync" or "Prefix"
             && parameter.Name == "prefix";
-        if (method.Name == "Contains")
+        if (method.Name is "Contains" or "From" or "Before")
         {
             return ["1", row, "1"];
         }

@@ -48,17 +48,16 @@ public sealed class NullArgumentTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Prefixes))]
-    public async Task Delete_WithAnEmptyBound_IsOpenAtThatEnd(string prefix)
+    public async Task Delete_WithANamedOpenSide_ReachesThatEnd(string prefix)
     {
         (Func<IKvClient, ValueTask<DeleteRangeResult>> Call, string Left)[] deletes =
         [
-            (kv => kv.DeleteRangeAsync(Middle, Array.Empty<byte>().AsMemory()), "a"),
-            (kv => kv.DeleteRangeAsync("m", ""), "a"),
-            (kv => kv.DeleteRangeAsync(new KvRange(Middle, Array.Empty<byte>())), "a"),
-            (kv => kv.DeleteRangeAsync("", Middle), "mz"),
+            (kv => kv.DeleteRangeAsync(KvRange.From("m")), "a"),
+            (kv => kv.DeleteRangeAsync(KvRange.All with { Start = Middle }), "a"),
+            (kv => kv.DeleteRangeAsync(KvRange.Before(Middle)), "mz"),
             (kv => kv.DeleteRangeAsync(KvRange.All), ""),
-            (kv => kv.DeleteRangeAsync(KvRange.Prefix("")), ""),
-            (kv => kv.DeleteRangeAsync(Array.Empty<byte>(), ""), ""),
+            (kv => new Rebuilding(kv).DeleteRangeAsync(KvRange.All), ""),
+            (kv => kv.DeleteRangeAsync(KvRange.Prefix(new byte[] { 0xFF })), "amz"),
         ];
 
         foreach ((Func<IKvClient, ValueTask<DeleteRangeResult>> call, string left) in deletes)
@@ -71,13 +70,19 @@ public sealed class NullArgumentTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Prefixes))]
-    public async Task Delete_WithANullOrUnsetBound_IsRejected(string prefix)
+    public async Task Delete_WithANullOrEmptyBound_IsRejected(string prefix)
     {
         IKvClient kv = await FillAsync(prefix);
         var nulls = KvRange.Prefix(NoText);
         var scan = new ScanOptions { Start = NoText, End = NoText };
         Func<ValueTask<DeleteRangeResult>>[] deletes =
         [
+            () => kv.DeleteRangeAsync("m", ""),
+            () => kv.DeleteRangeAsync(Array.Empty<byte>(), Middle),
+            () => kv.DeleteRangeAsync(KvRange.Prefix("")),
+            () => kv.DeleteRangeAsync(KvRange.From("")),
+            () => kv.DeleteRangeAsync(KvRange.Before("")),
+            () => kv.DeleteRangeAsync(KvTuple.Range([])),
             () => kv.DeleteRangeAsync(Middle, NoBytes),
             () => kv.DeleteRangeAsync(Middle, default),
             () => kv.DeleteRangeAsync("m", NoText),
@@ -103,7 +108,7 @@ public sealed class NullArgumentTests : IDisposable
 
         foreach (Func<ValueTask<DeleteRangeResult>> delete in deletes)
         {
-            await Assert.ThrowsAsync<ArgumentNullException>(async () => await delete());
+            await Assert.ThrowsAnyAsync<ArgumentException>(async () => await delete());
         }
 
         Assert.Equal("amz", await KeysAsync(kv));

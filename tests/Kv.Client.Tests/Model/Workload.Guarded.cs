@@ -144,9 +144,12 @@ internal sealed partial class Workload
     {
         var batch = new WriteBatch();
         var records = new List<PutRecord>();
+
+        // With a condition, only a batch in one region is sent as a write.
+        string? shared = _random.Chance(0.5) ? RandomKey() : null;
         for (int i = _random.Next(2, 7); i > 0; i--)
         {
-            PutRecord record = NewGuarded(RandomKey() + "?");
+            PutRecord record = NewGuarded(shared is null ? RandomKey() + "?" : shared + new string('?', i));
             records.Add(record);
             if (_random.Chance(0.3))
             {

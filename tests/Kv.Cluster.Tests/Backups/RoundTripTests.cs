@@ -38,8 +38,8 @@ public sealed class RoundTripTests
             await kv.AppendAsync(key, value[..(StoredValue.AppendedBytesMax - Old.Length)]),
         [MutationKind.Check] = async (kv, key, _) =>
             await kv.BatchAsync(new WriteBatch().Require(key, IsOld).Put(key[..2], Old)),
-        [MutationKind.PutLease] = async (kv, key, value) =>
-            Assert.True((await kv.PutIfAbsentAsync(key, value, new PutOptions { TimeToLive = Hours })).Applied),
+        [MutationKind.PutLease] = async (kv, key, value) => Assert.True(
+            (await kv.PutIfAbsentAsync(key, value, new PutOptions { TimeToLive = Hours, IsLease = true })).Applied),
         [MutationKind.Touch] = async (kv, key, _) => Assert.True((await kv.TouchAsync(key, IsOld, 2 * Hours)).Applied),
         [MutationKind.PutKeepingTtl] = async (kv, key, value) =>
             await kv.PutAsync(key, value, new PutOptions { KeepTimeToLive = true }),

@@ -292,7 +292,7 @@ public sealed partial class DataFormatTests : IDisposable
         TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
         try
         {
-            await RunAsync(cluster.Seeds, ["restore", _folder[backup], .. flags]);
+            await RunAsync(cluster.Seeds, ["restore", _folder[backup], "--advance-sequences", "0", .. flags]);
             await CheckRestoredRowsAsync(cluster.Seeds);
             return cluster;
         }
@@ -364,7 +364,8 @@ public sealed partial class DataFormatTests : IDisposable
 
     private async Task CheckPolicyAsync(IReadOnlyList<string> seeds)
     {
-        string policy = await File.ReadAllTextAsync(_folder["policy.json"], Token);
+        string policy = (await File.ReadAllTextAsync(_folder["policy.json"], Token))
+            .Replace("\"prefix\": \"\"", "\"all\": true", StringComparison.Ordinal);
         Assert.Equal(policy, await RunAsync(seeds, "access", "export"));
         await RunAsync(seeds, "access", "apply", _folder["policy.json"]);
         Assert.Equal(policy, await RunAsync(seeds, "access", "export"));

@@ -32,7 +32,8 @@ internal sealed class StoreNetwork : IDisposable
             string script = $"""
                 echo; read -r _; ip link set lo up; ip link set eth0 up; ip addr add {at}/24 dev eth0
                 exec "$0" --data "$1" --wait-init --listen-client {at}:7400 --listen-peer {at}:7401 \
-                  --listen-http {at}:7402 --set listen.allowPlaintext=true --set cpu.scheduling=normal 2>"$1.log"
+                  --listen-http {at}:7402 --set listen.allowPlaintext=true --set access.allowOpen=true \
+                  --set cpu.scheduling=normal 2>"$1.log"
                 """;
             string data = _folder[$"store{store}"];
             Process process = _stores[store] = TestScope.Start(

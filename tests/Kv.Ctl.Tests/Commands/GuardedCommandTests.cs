@@ -135,6 +135,7 @@ public sealed class GuardedCommandTests
 
         (await _ctl.RunAsync("delete-range")).FailedWith(2, "--all");
         (await _ctl.RunAsync("delete-range", "--yes")).FailedWith(2, "--all");
+        (await _ctl.RunAsync("delete-range", "--all")).FailedWith(2, "--yes");
         (await _ctl.RunAsync("delete-range", "--prefix", "b")).FailedWith(2, "--yes");
         (await _ctl.RunAsync("delete-range", "--prefix", "b", "--all")).FailedWith(2, "--all is every key");
         (await _ctl.RunAsync("delete-range", "--start", "c", "--end", "a", "--yes")).FailedWith(2, "swap");
@@ -149,25 +150,8 @@ public sealed class GuardedCommandTests
         CtlResult some = await _ctl.RunAsync("delete-range", "--prefix", "b", "--yes");
         Assert.Equal(("regions\t3\n", 0), (some.Output, some.ExitCode));
         Assert.Equal(2, _ctl.Data.Count);
-        Assert.Equal(0, (await _ctl.RunAsync("delete-range", "--all")).ExitCode);
+        Assert.Equal(0, (await _ctl.RunAsync("delete-range", "--all", "--yes")).ExitCode);
         Assert.Equal(0, _ctl.Data.Count);
-    }
-
-    [Theory]
-    [InlineData("b", "", "--end is empty", 1)]
-    [InlineData("", "b", "--start is empty", 2)]
-    public async Task DeleteRange_WithOneEmptyBound_IsOpenThere_AndWarns(
-        string start, string end, string warning, int keptCount)
-    {
-        foreach (string key in (string[])["a", "b", "c"])
-        {
-            _ctl.Data[key] = [];
-        }
-
-        CtlResult result = await _ctl.RunAsync("delete-range", "--start", start, "--end", end, "--yes");
-
-        Assert.Equal((0, keptCount), (result.ExitCode, _ctl.Data.Count));
-        Assert.Contains(warning, result.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -199,7 +183,8 @@ public sealed class GuardedCommandTests
             new DeleteRangeResult { RegionCount = 1, Next = default, Finished = false },
             new KvTimeoutException("too late"));
 
-        (await _ctl.RunAsync("delete-range", "--all")).FailedWith(1, "failed at key m", "run the command again");
+        (await _ctl.RunAsync("delete-range", "--all", "--yes"))
+            .FailedWith(1, "failed at key m", "run the command again");
     }
 
     [Fact]

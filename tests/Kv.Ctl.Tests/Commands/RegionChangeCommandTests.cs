@@ -166,7 +166,10 @@ public sealed class RegionChangeCommandTests
         survey.GoneStores.Add(2);
         _ctl.Administration.Answer(AdminMethods.UnsafeSurvey, _ => survey);
         CtlResult result = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2", how);
-        Assert.Equal(0, result.ExitCode);
+
+        // The survey has no replica of any key.
+        Assert.Equal(how == "--yes" ? 1 : 0, result.ExitCode);
+        Assert.Contains("the ranges without a replica stay unavailable", result.Error, StringComparison.Ordinal);
         Assert.Contains("nothing to recover, and no store is declared lost", result.Error, StringComparison.Ordinal);
         Assert.Empty(_recovered);
     }

@@ -3,6 +3,7 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Client.Testing;
 using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Tests.Fakes;
 
@@ -173,14 +174,31 @@ internal sealed partial class MemoryData : IKvData
         }
     }
 
-    public async IAsyncEnumerable<KeyValueRow> ReadAllAsync(
+    public Task<IRowSource> OpenViewAsync(
+        ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken) =>
+        Task.FromResult<IRowSource>(new AllRows(this));
+
+    private sealed class AllRows(MemoryData data) : IRowSource
+    {
+        public IReadOnlyList<byte[]> RegionStarts => data.RegionStarts;
+
+        public IAsyncEnumerable<KeyValueRow> ReadAsync(ScanRange part, CancellationToken cancellationToken) =>
+            data.ReadAllAsync(part, cancellationToken);
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+
+    private async IAsyncEnumerable<KeyValueRow> ReadAllAsync(
         ScanRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var rows = new SortedDictionary<byte[], KeyValueRow>(KeyOrder.Instance);
         foreach ((string hex, long next) in _sequences)
         {
             byte[] key = Convert.FromHexString(hex);
-            rows[key] = new KeyValueRow(key, default) { Sequence = next, IsAbsent = true };
+            if (new KvRange(range.Start, range.End).Contains(key))
+            {
+                rows[key] = new KeyValueRow(key, default) { Sequence = next, IsAbsent = true };
+            }
         }
 
         await foreach (KeyValueRow row in ScanAsync(range, cancellationToken))

@@ -67,18 +67,17 @@ public sealed class ExportTests : IDisposable
         Assert.Equal("7\n", (await other.RunAsync("sequence", "get", "only")).Output.Split('\t')[^1]);
     }
 
-    /// <summary>Programs that read exports find a value in each line.</summary>
     [Fact]
-    public async Task Export_WithoutSequences_SaysSoAndNeedsNoViews()
+    public async Task Export_HasSequences_UnlessItTakesNoSnapshot()
     {
         _ctl.Data["a"] = "1"u8.ToArray();
         await _ctl.Data.ResetSequenceAsync("only"u8.ToArray(), 7, TestContext.Current.CancellationToken);
 
-        CtlResult result = await _ctl.RunAsync("export", File);
+        const string Row = "{\"key\":\"a\",\"value\":\"1\"}\n", Sequence = "{\"key\":\"only\",\"sequence\":7}\n";
 
-        Assert.Equal(0, result.ExitCode);
-        Assert.Contains("sequences are left out; --sequences", result.Error, StringComparison.Ordinal);
-        Assert.Equal(["{\"key\":\"a\",\"value\":\"1\"}"], System.IO.File.ReadLines(File));
+        Assert.Equal(Row + Sequence, (await _ctl.RunAsync("export", "-")).Output);
+        Assert.Equal(Row, (await _ctl.RunAsync("export", "-", "--no-snapshot")).Output);
+        Assert.Equal(Row + Sequence, (await _ctl.RunAsync("export", "-", "--no-snapshot", "--sequences")).Output);
     }
 
     [Fact]
@@ -149,7 +148,9 @@ public sealed class ExportTests : IDisposable
         _ctl.Data["m"] = "1"u8.ToArray();
         await _ctl.RunAsync("export", File);
 
-        (await _ctl.RunAsync("export", File, "--resume", "--prefix", "x")).FailedWith(1, File, "outside the range");
+        (await _ctl.RunAsync("export", File, "--resume")).FailedWith(2, "an earlier moment", "--no-snapshot");
+        (await _ctl.RunAsync("export", File, "--resume", "--no-snapshot", "--prefix", "x"))
+            .FailedWith(1, File, "outside the range");
     }
 
     [Fact]

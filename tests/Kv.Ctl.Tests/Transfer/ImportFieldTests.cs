@@ -31,7 +31,7 @@ public sealed class ImportFieldTests
     [Theory]
     [InlineData("Prices\nname;Sku;Price;value\nAnn;0x61;1.50;x\n;7;[1, 2];\n")]
     [InlineData("""{"sku":"0x61","tags":{"price":0},"price":1.50}""" + "\n" + """{"price":[1, 2],"SKU":7,"key":1}""")]
-    [InlineData("""[{"sku":"0x61","price":"1.50","expires":"soon"},{"sku":"7","price":[1, 2]}]""")]
+    [InlineData("""[{"sku":"0x61","price":"1.50","note":"soon"},{"sku":"7","price":[1, 2]}]""")]
     public async Task NamedFields_AreImported_AndTheOthersLeftOut(string text)
     {
         Assert.Equal(0, (await ImportAsync(text, Named)).ExitCode);
@@ -47,7 +47,7 @@ public sealed class ImportFieldTests
             {"key":"0x61","key_encoding":"text","value":"0x62","value_encoding":"hex","expires":"2001-01-01T00:00:00Z"}
             """;
 
-        Assert.Equal(0, (await ImportAsync(Text, "--key-field", "key", "--notation", notation)).ExitCode);
+        Assert.Equal(0, (await ImportAsync(Text, "--key-field", "key", "--drop-ttl", "--notation", notation)).ExitCode);
         Assert.Equal(["0x61=b"], Rows());
     }
 
@@ -72,7 +72,9 @@ public sealed class ImportFieldTests
         const string Text = "key,value,ttl\na,1,60\n";
 
         (await ImportAsync(Text)).FailedWith(1, "column 'ttl'", "--key-field");
-        Assert.Equal(0, (await ImportAsync(Text, "--key-field", "key")).ExitCode);
+        (await ImportAsync(Text, "--key-field", "key")).FailedWith(1, "input:2: 'ttl'", "--drop-ttl");
+        Assert.Empty(Rows());
+        Assert.Equal(0, (await ImportAsync(Text, "--key-field", "key", "--drop-ttl")).ExitCode);
         Assert.Equal(["a=1"], Rows());
     }
 

@@ -54,7 +54,7 @@ public sealed class RecordCutterTests
     [InlineData(",\"\",", "||")]
     [InlineData("5\" pipe,x", "5\" pipe|x")]
     public void Split_Fields_AreWhatWasWritten(string row, string expected) =>
-        Assert.Equal(expected, string.Join('|', CsvCutter.Split(Encoding.UTF8.GetBytes(row), (byte)',')));
+        Assert.Equal(expected, string.Join('|', new CsvCutter((byte)',').Split(Encoding.UTF8.GetBytes(row))));
 
     /// <summary>Memory does not grow with a record that is above the limit, and the next one is found.</summary>
     [Theory]

@@ -47,7 +47,11 @@ public sealed class SplitKeyFinderTests : IDisposable
             string[] keys = Fill(engine, shape, valueBytes);
             string[] chosen = [.. SplitKeyFinder.Find(engine, Region, count).Select(Encoding.UTF8.GetString)];
             Assert.Equal(count, chosen.Length);
-            int[] cuts = [0, .. chosen.Select(key => Array.BinarySearch(keys, key, StringComparer.Ordinal)), Rows];
+            int[] cuts =
+                [0, .. chosen.Select(bound => keys.Count(key => string.CompareOrdinal(key, bound) < 0)), Rows];
+            Assert.All(chosen.Zip(cuts.Skip(1)), cut => Assert.Equal(
+                keys[cut.Second][..(keys[cut.Second].AsSpan().CommonPrefixLength(keys[cut.Second - 1]) + 1)],
+                cut.First));
             Assert.All(cuts.Skip(1).Zip(cuts), part => Assert.InRange(
                 part.First - part.Second, Rows / (count + 1) * 3 / 5, Rows / (count + 1) * 7 / 5));
         }

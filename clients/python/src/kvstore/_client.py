@@ -131,7 +131,7 @@ class Client:
         return run_blocking(self._operations.compare_and_delete(key, expected=expected))
 
     def delete_range(self, prefix: Data | KeyRange) -> None:
-        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange(b"", b"") is all keys."""
+        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange.all() is all keys."""
         run_blocking(self._operations.delete_range(prefix))
 
     def batch(self, batch: WriteBatch) -> bool:

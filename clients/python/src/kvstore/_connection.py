@@ -146,7 +146,7 @@ class Connection:
 
     async def delete_range(self, start: bytes, end: bytes) -> None:
         """It takes no idempotency key, so it is not retried once in doubt: a late copy could delete later writes."""
-        delete = pb.Mutation(kind=pb.MUTATION_KIND_DELETE_RANGE, key=start, end_key=end)
+        delete = pb.Mutation(kind=pb.MUTATION_KIND_DELETE_RANGE, key=start, end_key=end, all=not start and not end)
         body = pb.WriteRequest(mutations=[delete]).SerializeToString()
         retries = Retries(self.sites, self.closed, self.timeout)
         while (left := retries.deadline - time.monotonic()) > 0 and not self.closed.is_set:

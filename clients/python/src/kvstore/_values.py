@@ -16,11 +16,30 @@ ReadFrom = Literal["leader", "nearest"]
 ChangeKind = Literal["put", "delete", "range_deleted", "reset"]
 
 
+class _OpenSide(bytes):
+    """The empty bound of a side that the caller has named as open."""
+
+
 class KeyRange(NamedTuple):
-    """The keys from `start` to before `end`; an empty end = no end."""
+    """The keys from `start` to before `end`. In a read, an empty bound is open. A range delete rejects it."""
 
     start: bytes
     end: bytes
+
+    @staticmethod
+    def all() -> "KeyRange":
+        """All keys."""
+        return KeyRange(_OpenSide(), _OpenSide())
+
+    @staticmethod
+    def starting_at(start: Data) -> "KeyRange":
+        """The keys from `start` to the last one."""
+        return KeyRange(to_bytes(start), _OpenSide())
+
+    @staticmethod
+    def before(end: Data) -> "KeyRange":
+        """The keys from the first one to before `end`."""
+        return KeyRange(_OpenSide(), to_bytes(end))
 
     def contains(self, key: bytes) -> bool:
         return self.start <= key and (not self.end or key < self.end)
@@ -99,6 +118,17 @@ def to_ttl_ms(ttl: Duration | None) -> int:
     if ttl is not None and not 0 < to_seconds(ttl) < 2**32:
         raise InvalidRequestError(f"a TTL is above 0 and at most 100 years, not {ttl}")
     return 0 if ttl is None else math.ceil(to_seconds(ttl) * 1000)
+
+
+def to_deleted_range(prefix: Data | KeyRange) -> KeyRange:
+    """A variable that was never set must not widen a delete."""
+    for bound in prefix if isinstance(prefix, KeyRange) else [prefix]:
+        if not bound and not isinstance(bound, _OpenSide):
+            raise InvalidRequestError(
+                f"a bound or the prefix of a range delete is {bound!r}; for an open side use KeyRange.starting_at or "
+                "KeyRange.before, and for all keys KeyRange.all()"
+            )
+    return to_range(prefix, b"", b"")
 
 
 def to_range(prefix: Data | KeyRange | None, start: Data, end: Data) -> KeyRange:

@@ -32,6 +32,7 @@ from ._values import (
     from_json,
     put_of,
     to_bytes,
+    to_deleted_range,
     to_entry,
     to_json,
     to_number,
@@ -243,11 +244,8 @@ class Client:
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
     async def delete_range(self, prefix: Data | KeyRange) -> None:
-        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange(b"", b"") is all keys."""
-        bounds = to_range(prefix, b"", b"")
-        if not any(bounds) and prefix != KeyRange(b"", b""):
-            raise InvalidRequestError('this range is every key; pass KeyRange(b"", b"") if that is what you want')
-        await self._connection.delete_range(*bounds)
+        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange.all() is all keys."""
+        await self._connection.delete_range(*to_deleted_range(prefix))
 
     async def batch(self, batch: WriteBatch) -> bool:
         """Applies the batch. False = a condition failed, and nothing was written."""

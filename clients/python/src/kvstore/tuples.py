@@ -45,7 +45,8 @@ def unpack(key: bytes) -> tuple[Value, ...]:
 def range_of(*values: Packable) -> KeyRange:
     """The range of all longer tuples that begin with these values. Pass it in the place of a prefix."""
     prefix = pack(*values)
-    return KeyRange(prefix + b"\x00", prefix + b"\xff")
+    # Without values the start stays empty, so that a range delete rejects it like an empty prefix.
+    return KeyRange(prefix and prefix + b"\x00", prefix + b"\xff")
 
 
 def _encode(value: Packable) -> bytes:

@@ -119,8 +119,8 @@ internal sealed class LockAttempt
     {
         try
         {
-            return await _client.PutIfAbsentAsync(
-                _key, _value, new PutOptions { TimeToLive = _timeToLive }, cancellationToken).ConfigureAwait(false);
+            var lease = new PutOptions { TimeToLive = _timeToLive, IsLease = true };
+            return await _client.PutIfAbsentAsync(_key, _value, lease, cancellationToken).ConfigureAwait(false);
         }
         catch (KvUndeterminedException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -126,6 +126,9 @@ internal abstract class ClientOperation : IValueTaskSource
         _source.SetResult(true);
     }
 
+    /// <summary>The mutations that its caller has given.</summary>
+    internal virtual IReadOnlyList<Protocol.V1.Mutation> Mutations => [];
+
     /// <summary>Checks arguments against limits before anything is queued. Null = fine.</summary>
     internal abstract KvInvalidRequestException? Check(Protocol.Limits limits);
 

@@ -54,6 +54,8 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
         return first.Kind == MutationKind.DeleteRange ? tooLong : RequestChecks.Mutation(first, limits);
     }
 
+    internal override IReadOnlyList<Mutation> Mutations => asked.Write?.Mutations ?? base.Mutations;
+
     internal override void Begin(ClientPump pump) =>
         (_call = new RegionCall(pump, this, asked.CalculateSize())).Dispatch();
 

@@ -34,6 +34,22 @@ internal static class RequestChecks
                 : null;
     }
 
+    public static KvInvalidRequestException? Reserved(IReadOnlyList<Mutation> mutations, KvClientOptions options)
+    {
+        for (int i = 0; i < mutations.Count; i++)
+        {
+            if (ReservedKeys.AreWrittenBy(mutations[i]) && options is { IsRestore: false, IsStandbyService: false })
+            {
+                return new KvInvalidRequestException(
+                    "key",
+                    $"key: {KeyText.Of(mutations[i].Key.Span)} is reserved: kvctl keeps its own state in "
+                        + $"{ReservedKeys.Restore} and below {ReservedKeys.StandbyPrefix}; use another key");
+            }
+        }
+
+        return null;
+    }
+
     public static KvInvalidRequestException? Bound(string name, int keyBytes, Limits limits) =>
         keyBytes > limits.BoundBytesMax
             ? new KvInvalidRequestException(name, $"{name}: {keyBytes} bytes, the limit is {limits.BoundBytesMax}")

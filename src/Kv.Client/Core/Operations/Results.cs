@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -14,6 +15,17 @@ internal static class Results
     public static ValueWithRevision? ToValue(GetResult result) => result.Found
         ? new ValueWithRevision(result.Value.ToByteArray(), result.Revision) { TimeToLive = ToTimeToLive(result.TtlMs) }
         : null;
+
+    /// <summary>The conditions that did not hold, among the mutations that were sent.</summary>
+    public static KvConflict[] ToConflicts(WriteResult failure, int sentCount, Func<int, ByteString> keyAt) =>
+    [
+        .. failure.Results.Where(result => result.Failed && result.Index < sentCount).Select(result => new KvConflict
+        {
+            Key = keyAt((int)result.Index).Memory,
+            Current = ToValue(result),
+            CurrentDropped = result.ValueDropped,
+        }),
+    ];
 
     /// <summary>0 = it does not end.</summary>
     public static TimeSpan? ToTimeToLive(ulong ttlMs) => ttlMs == 0 ? null : TimeSpan.FromMilliseconds(ttlMs);

@@ -17,6 +17,7 @@ internal sealed class WriteOperation : RegionOperation
     private readonly bool _isBatch;
     private readonly bool _isPlain;
     private readonly bool _mustBeAtomic;
+    private readonly bool _hasCondition;
     private int _unfinished;
 
     private WriteOperation(Mutation[] mutations, bool isBatch, bool mustBeAtomic = false)
@@ -25,7 +26,14 @@ internal sealed class WriteOperation : RegionOperation
         _mutations = mutations;
         _isBatch = isBatch;
         _isPlain = Array.TrueForAll(mutations, static one => one.Kind is MutationKind.Put or MutationKind.Delete);
+        _hasCondition = !_isPlain && Array.Exists(mutations, ConditionalBatch.IsCondition);
     }
+
+    /// <summary>In the order of their keys.</summary>
+    internal override IReadOnlyList<Mutation> Mutations => _mutations;
+
+    /// <summary>Whether it has ended without any effect, because it has a condition and spans regions.</summary>
+    public bool NeedsTransaction { get; private set; }
 
     /// <summary>Revision of the first part; valid once completed without error.</summary>
     public ulong Revision => _calls.Count > 0 ? _calls[0].Revision : 0;
@@ -57,6 +65,7 @@ internal sealed class WriteOperation : RegionOperation
 
     internal override string Name => _isBatch ? "batch" : _mutations[0] switch
     {
+        { Kind: MutationKind.Check } when _mutations.Length > 1 => "put_if_absent",
         { Kind: MutationKind.Sequence, Number: 0 } => "get_sequence",
         { Kind: MutationKind.Sequence } => "next_sequence",
         { Kind: MutationKind.SequenceReset } => "reset_sequence",
@@ -100,6 +109,10 @@ internal sealed class WriteOperation : RegionOperation
     public static WriteOperation Of(
         Mutation mutation, int timeoutMs = 0, Action<ClientOperation>? completed = null) =>
         Single(mutation, timeoutMs, completed);
+
+    /// <summary>A put on the condition that its key is absent.</summary>
+    public static WriteOperation IfAbsent(Mutation put) =>
+        new([ConditionalBatch.CheckOf(put.Key, new Expectation { Absent = true }), put], isBatch: false);
 
     /// <summary>All mutations of a batch as it is now.</summary>
     public static WriteOperation Batch(
@@ -176,6 +189,13 @@ internal sealed class WriteOperation : RegionOperation
                 $"batch: {_mutations.Length} mutations, the limit is {limits.BatchCountMax} (limits.batchCountMax)");
         }
 
+        // Also in one region, or a batch that has worked for years would fail after a split.
+        if (_hasCondition && _mutations[0].Key != _mutations[^1].Key
+            && ConditionalBatch.CheckSize(_mutations, limits) is { } exceeded)
+        {
+            return exceeded;
+        }
+
         // A store would end the stream of a message over its limit, and the outcome would be undetermined.
         return (_isBatch || bytes > limits.MessageBytesMax - 1_024) && bytes > limits.BatchBytesMax
             ? new KvInvalidRequestException(
@@ -225,9 +245,17 @@ internal sealed class WriteOperation : RegionOperation
         }
 
         int low = FirstBehind(region, call.First, end - 1, at => _mutations[at].Key.Memory);
-        if (_mustBeAtomic)
+        if (_mustBeAtomic || (_hasCondition && call.MaybeExecuted))
         {
             OnCallFailed(pump, call, DescribeCut(call, region, low));
+            return;
+        }
+
+        if (_hasCondition)
+        {
+            NeedsTransaction = true;
+            call.Settle(BatchPartOutcome.NotApplied, revision: 0, error: null);
+            MaybeFinish(pump);
             return;
         }
 
@@ -382,7 +410,6 @@ internal sealed class WriteOperation : RegionOperation
 
         return new KvBatchException(
             $"{Describe()} {what}: of {result.Parts.Count} parts {result.Count(BatchPartOutcome.Applied)} applied, "
-            + ConditionsFailed(result)
             + $"{result.Count(BatchPartOutcome.NotApplied)} not applied, "
             + $"{result.Count(BatchPartOutcome.Undetermined)} undetermined; "
             + $"first error: {first?.Message}",
@@ -404,36 +431,9 @@ internal sealed class WriteOperation : RegionOperation
             : new KvSeveralRegionsException($"{Describe()} has to be atomic, but {cut}; nothing was written");
     }
 
-    private static string ConditionsFailed(BatchResult result) =>
-        result.Count(BatchPartOutcome.ConditionFailed) is > 0 and int count ? $"{count} with a failed condition, " : "";
-
-    /// <summary>
-    /// Which conditions of the part did not hold. A part that was cut off after the whole had been executed is told
-    /// about the whole; what lies outside of it is told by the others.
-    /// </summary>
-    private IReadOnlyList<KvConflict> ConflictsOf(RegionCall call)
-    {
-        if (call.Told is not { Results.Count: > 0 } told || call.Outcome != BatchPartOutcome.ConditionFailed)
-        {
-            return [];
-        }
-
-        var conflicts = new List<KvConflict>();
-        foreach (MutationResult result in told.Results)
-        {
-            if (result.Failed && result.Index >= call.First && result.Index < call.First + call.MutationCount)
-            {
-                conflicts.Add(new KvConflict
-                {
-                    Key = _mutations[(int)result.Index].Key.Memory,
-                    Current = Results.ToValue(result),
-                    CurrentDropped = result.ValueDropped,
-                });
-            }
-        }
-
-        return conflicts;
-    }
+    private IReadOnlyList<KvConflict> ConflictsOf(RegionCall call) => call.Outcome == BatchPartOutcome.ConditionFailed
+        ? Results.ToConflicts(call.Told!, _mutations.Length, place => _mutations[place].Key)
+        : [];
 
     private KvException Exhausted(WriteResult result) => new KvSequenceExhaustedException(
         $"{Describe()}: the sequence is at {(result.Results.Count > 0 ? result.Results[0].Start : long.MaxValue)}, and "
@@ -454,7 +454,7 @@ internal sealed class WriteOperation : RegionOperation
 
     private string Describe() => _isBatch
         ? $"batch of {_mutations.Length} mutations"
-        : $"{NameOf(_mutations[0].Kind)} of key {KeyText.Of(_mutations[0].Key.Span)}";
+        : $"{NameOf(_mutations[^1].Kind)} of key {KeyText.Of(_mutations[0].Key.Span)}";
 
     private static string NameOf(MutationKind kind) => kind switch
     {

@@ -29,7 +29,7 @@ internal readonly struct KeyPrefix(ReadOnlyMemory<byte> bytes)
     public byte[] Add(ReadOnlyMemory<byte> key) => key.IsEmpty ? [] : [.. bytes.Span, .. key.Span];
 
     /// <summary>The stored range. It leaves out the prefix itself, which stands for no key.</summary>
-    public KvRange Add(KvRange range) => bytes.IsEmpty ? range : new(
+    public KvRange Add(KvRange range) => bytes.IsEmpty ? range : KvRange.OpenWhereEmpty(
         Add(range.Start.IsEmpty ? new byte[1] : range.Start.Memory),
         range.End.IsEmpty ? KeyOrder.PrefixEnd(bytes.Span) ?? [] : Add(range.End.Memory));
 
@@ -44,6 +44,7 @@ internal readonly struct KeyPrefix(ReadOnlyMemory<byte> bytes)
     public KvRange Remove(KvRange range)
     {
         ReadOnlyMemory<byte> start = RemoveFromBound(range.Start);
-        return new KvRange(!bytes.IsEmpty && start.Span is [0] ? default : start, RemoveFromBound(range.End));
+        bool isFirst = !bytes.IsEmpty && start.Span is [0];
+        return KvRange.OpenWhereEmpty(isFirst ? default : start, RemoveFromBound(range.End));
     }
 }

@@ -31,6 +31,8 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
     /// <summary>Of the attempt, before any call is cut.</summary>
     public int Count { get; private set; } = given.Count;
 
+    public IReadOnlyList<Mutation> Given => _given;
+
     public int GivenCount => _given.Length;
 
     /// <summary>The same for all copies of a transaction, whatever their regions (Once law).</summary>

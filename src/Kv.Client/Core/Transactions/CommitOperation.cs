@@ -56,8 +56,11 @@ internal sealed class CommitOperation : RegionOperation
     /// <summary>What was decided; valid once completed, unless the error says that this is not known.</summary>
     public WriteOutcome Outcome { get; private set; }
 
-    /// <summary>Keys whose condition did not hold, as far as known.</summary>
-    public IReadOnlyList<ReadOnlyMemory<byte>> Conflicts { get; private set; } = [];
+    /// <summary>The conditions that did not hold, as far as known.</summary>
+    public IReadOnlyList<KvConflict> Failures { get; private set; } = [];
+
+    /// <summary>Their keys.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Conflicts => Failures.Select(static failure => failure.Key);
 
     /// <summary>Attempts given up because others held the keys.</summary>
     public int CollisionCount { get; private set; }
@@ -76,6 +79,8 @@ internal sealed class CommitOperation : RegionOperation
     internal ByteString LastKey => _mutations.LastKey;
 
     internal override string Kind => "commit";
+
+    internal override IReadOnlyList<Mutation> Mutations => _mutations.Given;
 
     internal override int BatchSize => _mutations.GivenCount;
 
@@ -380,8 +385,7 @@ internal sealed class CommitOperation : RegionOperation
         }
         else if (Outcome == WriteOutcome.ConditionFailed)
         {
-            Conflicts = [.. result.Results.Where(one => one.Failed && one.Index < call.MutationCount).Select(
-                one => _mutations[call.First + (int)one.Index].Key.Memory)];
+            Failures = Results.ToConflicts(result, call.MutationCount, place => _mutations[call.First + place].Key);
             Fail(pump, error: null);
         }
         else
@@ -401,7 +405,8 @@ internal sealed class CommitOperation : RegionOperation
         rescan.OnPage(call, page);
         if (rescan.Conflict is { } key)
         {
-            (Outcome, Conflicts) = (WriteOutcome.ConditionFailed, [key.Memory]);
+            Outcome = WriteOutcome.ConditionFailed;
+            Failures = [new KvConflict { Key = key.Memory, CurrentDropped = true }];
             Fail(pump, error: null);
         }
         else if (rescan is { IsDone: true, Expiring: [] })

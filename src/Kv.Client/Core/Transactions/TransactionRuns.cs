@@ -105,6 +105,31 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         throw new KvTimeoutException(DescribeConflicts(run - 1));
     }
 
+    /// <summary>Commits checks and writes that depend on no read, so a failed check is the result.</summary>
+    public async ValueTask<CommitOperation> CommitWithoutReadsAsync(IReadOnlyList<Mutation> mutations)
+    {
+        while (true)
+        {
+            var commit = new CommitOperation(mutations) { TimeoutMs = LeftMs };
+            if (await TryAtSiteAsync(() => RunAsync(commit)).ConfigureAwait(false))
+            {
+                return commit;
+            }
+
+            if (ElapsedMs >= _budgetMs)
+            {
+                throw new KvTimeoutException(
+                    $"the batch found no writable site within {_budgetMs} ms; nothing was written");
+            }
+        }
+
+        async ValueTask<bool> RunAsync(CommitOperation commit)
+        {
+            await client.RunAsync(commit, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+    }
+
     private string DescribeConflicts(int runCount) =>
         $"the transaction ran {runCount} times in {_budgetMs} ms, and each run conflicted with other writes"
             + (client.Pump == _firstSite ? "" : ", or was interrupted by the move to another site")
@@ -130,11 +155,16 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     }
 
     /// <summary>False = the function has to run again, after a conflict or at another site.</summary>
-    private async ValueTask<bool> CommitAsync(TransactionDraft draft, bool yields, bool needsIntents)
+    private ValueTask<bool> CommitAsync(TransactionDraft draft, bool yields, bool needsIntents) => client.Pump == _site
+        ? TryAtSiteAsync(() => CommitAtSiteAsync(draft, yields, needsIntents))
+        : ValueTask.FromResult(false);
+
+    /// <summary>Also false if the commit had no effect, because the client has to move to another site.</summary>
+    private async ValueTask<bool> TryAtSiteAsync(Func<ValueTask<bool>> commit)
     {
         try
         {
-            return client.Pump == _site && await CommitAtSiteAsync(draft, yields, needsIntents).ConfigureAwait(false);
+            return await commit().ConfigureAwait(false);
         }
         catch (KvUnavailableException cause) when (cause.IsSiteChange)
         {

@@ -71,13 +71,6 @@ internal sealed class ConditionalWriter(IKvClient client, TimeProvider clock)
                     return;
                 }
             }
-            catch (KvSeveralRegionsException)
-            {
-                // The region was split after the view was opened.
-                await WriteValuesAsync(steps[..(steps.Length / 2)], cancellationToken);
-                await WriteValuesAsync(steps[(steps.Length / 2)..], cancellationToken);
-                return;
-            }
             catch (KvUndeterminedException) when (attempts < AttemptsMax && !cancellationToken.IsCancellationRequested)
             {
                 // The keys show whether it took effect. If it lands late, its conditions still guard it.
@@ -96,7 +89,6 @@ internal sealed class ConditionalWriter(IKvClient client, TimeProvider clock)
         }
     }
 
-    /// <summary>The conditions are separate, since a put-if-absent with a TTL would create a lease.</summary>
     private WriteBatch BatchOf(RestoreStep[] steps)
     {
         var batch = new WriteBatch();

@@ -84,7 +84,9 @@ internal sealed class PartialRestore(
         await foreach (RowPair pair in RowDiff.PairAsync(live, range.ReadAsync()))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (!RestoreMark.IsOwn(pair.Key))
+
+            // They belong to their cluster. A key that --to has moved there is rejected like any other write.
+            if (!ReservedKeys.Contain(pair.Key.Span) || !options.To.AsSpan().SequenceEqual(options.Prefix))
             {
                 counters.AddRow(RowCodec.BytesOf(pair.New));
                 yield return pair;

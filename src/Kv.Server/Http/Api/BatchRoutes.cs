@@ -52,12 +52,14 @@ internal static class BatchRoutes
         }
 
         (ByteString start, ByteString end) = request.Range;
-        if (request.Flag("all") != (start.IsEmpty && end.IsEmpty))
+        bool isAll = request.Flag("all");
+        if (isAll != (start.IsEmpty && end.IsEmpty))
         {
             throw GatewayException.Invalid("give prefix, start or end; to delete every key, give only all=true");
         }
 
-        await request.Call.WriteAsync([new Mutation { Kind = MutationKind.DeleteRange, Key = start, EndKey = end }]);
+        await request.Call.WriteAsync(
+            [new Mutation { Kind = MutationKind.DeleteRange, Key = start, EndKey = end, All = isAll }]);
         request.Http.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

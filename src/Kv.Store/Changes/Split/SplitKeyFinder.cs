@@ -1,6 +1,7 @@
 // Owns the choice of keys that cut a region into even parts. A small region is walked; a large one never is: the
 // engine's size estimates are bisected.
 using System.Buffers.Binary;
+using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
 
@@ -23,11 +24,33 @@ internal static class SplitKeyFinder
     /// <summary>Parts need not be more even than this share of the region.</summary>
     private const int Evenness = 64;
 
-    /// <summary>At most <paramref name="count"/> rising keys of the region, none of them its first.</summary>
-    public static IReadOnlyList<byte[]> Find(IEngine engine, RegionDescriptor region, int count) =>
-        Walk(engine, region, count) ?? Bisect(engine, region, count);
+    /// <summary>
+    /// At most <paramref name="count"/> rising bounds, each between two keys of the region. Every user can see them, so
+    /// each is as short as it can be.
+    /// </summary>
+    public static IReadOnlyList<byte[]> Find(IEngine engine, RegionDescriptor region, int count)
+    {
+        List<byte[]> keys = Walk(engine, region, count) ?? Bisect(engine, region, count);
+        using IEngineIterator rows = engine.WalkKeys(region.Start, region.End);
+        byte[] low = region.Start;
+        for (int i = 0; i < keys.Count; i++)
+        {
+            byte[] key = keys[i];
+            rows.SeekForPrev(key);
+            if (rows.Valid && rows.Key.SequenceEqual(key))
+            {
+                rows.Prev();
+            }
 
-    /// <summary>The same without walking, whatever the region's size.</summary>
+            // The key before it may have been deleted meanwhile.
+            keys[i] = KeyOrder.Separator(rows.Valid && rows.Key.SequenceCompareTo(low) > 0 ? rows.Key : low, key);
+            low = key;
+        }
+
+        return keys;
+    }
+
+    /// <summary>Rising keys of the region, none of them its first, without walking it.</summary>
     internal static List<byte[]> Bisect(IEngine engine, RegionDescriptor region, int count)
     {
         var chosen = new List<byte[]>(count);

@@ -297,7 +297,8 @@ class MultiplexedResult(_message.Message):
     def __init__(self, index: _Optional[int] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., failure: _Optional[_Union[CallFailure, _Mapping]] = ...) -> None: ...
 
 class Mutation(_message.Message):
-    __slots__ = ["end_key", "expected", "key", "kind", "number", "ttl_ms", "value"]
+    __slots__ = ["all", "end_key", "expected", "key", "kind", "number", "ttl_ms", "value"]
+    ALL_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
@@ -305,6 +306,7 @@ class Mutation(_message.Message):
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    all: bool
     end_key: bytes
     expected: Expectation
     key: bytes
@@ -312,7 +314,7 @@ class Mutation(_message.Message):
     number: int
     ttl_ms: int
     value: bytes
-    def __init__(self, kind: _Optional[_Union[MutationKind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expected: _Optional[_Union[Expectation, _Mapping]] = ..., end_key: _Optional[bytes] = ..., number: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, kind: _Optional[_Union[MutationKind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expected: _Optional[_Union[Expectation, _Mapping]] = ..., end_key: _Optional[bytes] = ..., number: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., all: bool = ...) -> None: ...
 
 class MutationResult(_message.Message):
     __slots__ = ["failed", "found", "index", "revision", "start", "value", "value_dropped"]
