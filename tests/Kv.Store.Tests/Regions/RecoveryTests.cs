@@ -99,6 +99,42 @@ public sealed class RecoveryTests
         Assert.Equal("on", group.Read("z"));
     }
 
+    /// <summary>The lost peers may have handed out numbers that the survivor has never seen.</summary>
+    [Fact]
+    public void Recover_AdvancesTheSequencesOfItsRegion_ByAMillion()
+    {
+        using StoreGroup group = RegionOrders.TwoRegions();
+        (ulong Region, string Key, long Before, long After)[] sequences =
+        [
+            (Left, "a", 5, 1_000_005),
+            (Right, "w", 0, 0),
+            (Right, "x", 7, 1_000_007),
+            (Right, "y without a value", 1, 1_000_001),
+            (Right, "z", long.MaxValue - 10, long.MaxValue),
+        ];
+        foreach ((ulong region, string key, long before, _) in sequences.Where(static one => one.Before > 0))
+        {
+            Allocate(group, group.LeaderOf(region), region, key, before);
+        }
+
+        group.Pass(500);
+        group[2].Crash(new DeterministicRandom(2));
+        group[3].Crash(new DeterministicRandom(3));
+        group.Pass(5_000);
+
+        // A recovery that went beyond its region would advance the other one's sequences twice.
+        Assert.Null(Recover(group, 1, Right));
+        Assert.Null(Recover(group, 1, Left));
+        group.Pass(1_000);
+
+        long[] expected = [.. sequences.Select(static one => one.After)];
+        Assert.Equal(expected, sequences.Select(one => Allocate(group, 1, one.Region, one.Key, count: 0)));
+        Assert.Equal("of x", group.Read("x"));
+        group.Restart(1);
+        group.Pass(3_000);
+        Assert.Equal(expected, sequences.Select(one => Allocate(group, 1, one.Region, one.Key, count: 0)));
+    }
+
     [Fact]
     public void Recover_OfARegionThatIsLed_IsRefused()
     {
@@ -277,6 +313,21 @@ public sealed class RecoveryTests
         group[store].Store!.Recover(RequestOf(store, region, lost), answer => refusal = answer);
         group.Pass(500);
         return refusal;
+    }
+
+    /// <summary>Returns the sequence's position before the allocation.</summary>
+    private static long Allocate(StoreGroup group, ulong store, ulong region, string key, long count)
+    {
+        var allocation = new Mutation { Kind = MutationKind.Sequence, Key = StoreGroup.KeyOf(key), Number = count };
+        StoreGroup.Answer answer = group.Submit(store, new Request
+        {
+            RegionId = region,
+            Version = group[store].Store!.Regions().Single(one => one.Id.Value == region).Epoch.Version,
+            Write = new WriteCommand { Mutations = { allocation } },
+        });
+        Assert.True(group.PassUntil(() => !answer.IsOpen, 5_000));
+        Assert.Null(answer.Error);
+        return Assert.Single(answer.Response!.Write.Results).Start;
     }
 
     /// <summary>Without <paramref name="lost"/>, all other stores are named.</summary>

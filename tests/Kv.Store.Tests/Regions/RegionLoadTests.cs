@@ -35,6 +35,23 @@ public sealed class RegionLoadTests
         Assert.InRange(load.FindSplitKey(Region).Key![0], 0x70, 0x74);
     }
 
+    /// <summary>Every user can see a bound, so it must not be somebody's key.</summary>
+    [Theory]
+    [InlineData("session/4-secret", "session/7-secret", "session/7")]
+    [InlineData("session/4", "session/4-secret", "session/4-")]
+    [InlineData("cart/secret", "session/secret", "s")]
+    public void SplitKey_IsTheShortestThatSeparates(string low, string high, string bound)
+    {
+        var random = new DeterministicRandom(9);
+        var load = new RegionLoad();
+        for (int i = 0; i < 10_000; i++)
+        {
+            load.NoteRead(StoreGroup.KeyOf(random.Chance(0.5) ? low : high).Span);
+        }
+
+        Assert.Equal(StoreGroup.KeyOf(bound).ToByteArray(), load.FindSplitKey(Region).Key);
+    }
+
     [Theory]
     [InlineData(0x70)]
     [InlineData(0x10)]
