@@ -60,7 +60,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
     /// </summary>
     public bool LosesAnswers { get; set; }
 
-    /// <summary>Splits the region that holds a key. Batches over both regions are no longer atomic.</summary>
+    /// <summary>Splits the region that holds a key. A batch without a condition may then have two parts.</summary>
     /// <param name="key">The first key of the new region.</param>
     public void Split(KvBytes key) => _store.Split(key.Memory);
 

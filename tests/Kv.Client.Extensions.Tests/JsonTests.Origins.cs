@@ -39,9 +39,42 @@ public sealed partial class JsonTests
     }
 
     [Fact]
-    public async Task UnknownFields_StayInAnUnchangedPartOfAChangedObject() => Assert.Equal(
-        $"[{{'a':{A},'b':{{'zipCode':3}}}}]",
-        await UpdateAsync<Two<Place>[]>($"[{{'a':{A},'b':{{'zipCode':2}}}}]", all => [all[0] with { B = new(3) }]));
+    public async Task UnknownFields_StayInAnUnchangedPartOfAChangedProperty() => Assert.Equal(
+        $"{{'a':{{'a':{A},'b':{{'zipCode':3}}}},'b':null}}",
+        await UpdateAsync<Two<Two<Place>>>(
+            $"{{'a':{{'a':{A},'b':{{'zipCode':2}}}}}}", two => two with { A = two.A with { B = new(3) } }));
+
+    [Fact]
+    public async Task UnknownFields_StayWithTheirId_WhenTheObjectAroundThemIsGone()
+    {
+        const string Line = "{'id':'p','itemCount':0,'note':1}";
+
+        Assert.Equal(
+            $"[{{'id':1,'lines':[{Line}]}}]",
+            await UpdateAsync<Bill[]>(
+                $"[{{'id':1,'lines':[]}},{{'id':2,'lines':[{Line}]}}]", both => [new(1, both[1].Lines)]));
+        Assert.Equal(
+            "[{'a':{'id':'p','itemCount':2,'note':1},'b':null}]",
+            await UpdateAsync<Two<Line>[]>($"[{{'a':{Line}}}]", all => [all[0] with { A = new("p", 2) }]));
+    }
+
+    [Fact]
+    public async Task UnknownFields_MoveWithAnUnchangedItem_WhoseOnlyPartHasThem() => Assert.Equal(
+        $"{{'a':[],'b':[{{'a':{A},'b':null}}]}}",
+        await UpdateAsync<Two<Two<Place?>[]>>($"{{'a':[{{'a':{A}}}],'b':[]}}", two => new(two.B, two.A)));
+
+    [Fact]
+    public async Task SimilarPartOfAnotherObject_DoesNotInheritUnknownFields()
+    {
+        await RejectsAsync<Two<Place>[]>($"[{{'a':{A},'b':{{'zipCode':2}}}}]", _ => [new(new(1), new(3))]);
+        await RejectsAsync<Two<Two<Place?>>>(
+            $"{{'a':{{'a':{A}}},'b':{{}}}}", _ => new(new(null, null), new(new(1), null)));
+        await RejectsAsync<Bill[]>("[{'id':1,'lines':[{'id':'1','note':1}]}]", _ => [new(2, [new("1", 5)])]);
+    }
+
+    [Fact]
+    public Task ItemThatIsEditedAndMovedIntoAnOccupiedProperty_IsAmbiguous() => RejectsAsync<Route>(
+        $"{{'current':{{'zipCode':7}},'next':[{A}]}}", _ => new(new(2), []));
 
     [Fact]
     public async Task UnknownFields_StayInARootOfAnotherDerivedType() => Assert.Equal(
@@ -102,6 +135,10 @@ public sealed partial class JsonTests
         Assert.Matches("\"note\".*JsonExtensionData.*ReplaceDocument", error.Message);
         Assert.Equal(stored.Replace('\'', '"'), await Kv.GetTextAsync("k"));
     }
+
+    private sealed record Bill(int Id, Line[] Lines);
+
+    private sealed record Route(Place Current, Place[] Next);
 
     private sealed record Extended(int ZipCode)
     {

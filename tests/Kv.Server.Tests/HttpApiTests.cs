@@ -63,6 +63,8 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     [InlineData("PUT keys/bad", "v", "If-Match: *", 412, "does not exist")]
     [InlineData("PUT keys/bad", "v", "If-Match: ", 412, "does not exist")]
     [InlineData("PUT keys/bad", "v", "Idempotency-Key: \"\"", 400, "1 to 255")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: ", 400, "1 to 255")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: k\r\nKv-First-Sent: ", 400, "Kv-First-Sent")]
     [InlineData("PUT keys/bad", "1\r\nv\r\n0\r\n\r\n", "Transfer-Encoding: gzip, chunked", 501, "chunked")]
     [InlineData("POST add/bad", "1\r\n5\r\n0\r\n\r\n", "Transfer-Encoding: chunked", 400, "no body")]
     [InlineData("PUT keys/bad", "v", "Kv-First-Sent: 5", 400, "needs an Idempotency-Key")]
@@ -176,12 +178,12 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     [InlineData("If-None-Match: \"other\"", 204)]
     [InlineData("If-None-Match: *", 412)]
     [InlineData("If-Match: *\r\nIf-None-Match: TAG", 412)]
-    [InlineData("If-None-Match: \r\nKv-First-Sent: \r\nContent-Encoding: ", 204)]
+    [InlineData("If-None-Match: \r\nContent-Encoding: ", 204)]
     public async Task Preconditions_DecideAWrite_AndItsRetry(string conditions, int status)
     {
         foreach (string line in (string[])["PUT keys/if", "DELETE keys/if"])
         {
-            string tag = (await SendAsync("PUT keys/if", "old", "Idempotency-Key: "))["ETag"];
+            string tag = (await SendAsync("PUT keys/if", "old"))["ETag"];
             string headers = $"{conditions.Replace("TAG", tag)}\r\nIdempotency-Key: {tag}";
 
             Assert.Equal(status, (await SendAsync(line, "", headers)).Status);

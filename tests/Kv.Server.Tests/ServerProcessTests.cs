@@ -434,7 +434,7 @@ public class ServerProcessTests
         await server.PutAsync("a", "1");
         using var http = new HttpClient();
 
-        foreach (string path in (string[])["status", "metrics", "dashboard/", "v1/keys/a"])
+        foreach (string path in (string[])["status", "metrics", "dashboard/", "v1/keys/a", "v1/keys/../../healthz"])
         {
             Assert.Matches("^421 .*http.hosts", await GetAsync(path, "rebound.example"));
         }
@@ -444,7 +444,9 @@ public class ServerProcessTests
 
         async Task<string> GetAsync(string path, string host)
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{options.HttpAddress}/{path}");
+            var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+            using var request =
+                new HttpRequestMessage(HttpMethod.Get, new Uri($"http://{options.HttpAddress}/{path}", asWritten));
             request.Headers.Host = host;
             using HttpResponseMessage response = await http.SendAsync(request, Token);
             return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Token)}";

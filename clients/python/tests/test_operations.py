@@ -77,6 +77,8 @@ class Operations(unittest.TestCase):
         self.assertEqual((0, 7), (self.kv.reset_sequence(self.low, 7), self.kv.get_sequence(self.low)))
 
     def test_ambiguous_input_is_rejected(self):
+        for half_open in (KeyRange(self.low, b""), KeyRange(b"", self.low), KeyRange.starting_at("")):
+            self.assertRaises(kvstore.InvalidRequestError, self.kv.delete_range, half_open)
         self.assertRaises(kvstore.InvalidRequestError, self.kv.delete_range, KeyRange(None, None))
         self.assertRaises(kvstore.InvalidRequestError, self.kv.get, "a", max_staleness=1)
         self.assertRaises(ValueError, self.kv.put_json, self.low, float("nan"))

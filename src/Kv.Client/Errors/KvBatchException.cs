@@ -1,7 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// Thrown when a batch over several regions did not take effect as a whole. <see cref="Result"/> shows which parts did.
+/// Thrown when a batch without a condition spans regions, and did not take effect as a whole. <see cref="Result"/>
+/// shows which parts did.
 /// </summary>
 public sealed class KvBatchException : KvException
 {

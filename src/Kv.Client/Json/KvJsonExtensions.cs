@@ -118,7 +118,8 @@ public static class KvJsonExtensions
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="JsonException">
-    /// An object without an id has fields that the type does not read, and was changed. Nothing was written.
+    /// An object without an id has fields that the type does not read, and was changed, or may have been
+    /// replaced in its list. Nothing was written.
     /// </exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
@@ -233,7 +234,8 @@ public static class KvJsonExtensions
     /// <param name="options">Sets or removes the TTL, which is otherwise kept.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="JsonException">
-    /// An object without an id has fields that the type does not read, and was changed. Nothing was written.
+    /// An object without an id has fields that the type does not read, and was changed, or may have been
+    /// replaced in its list. Nothing was written.
     /// </exception>
     public static async ValueTask<T> UpdateJsonAsync<T>(
         this KvTransaction transaction, KvBytes key, Func<T?, T> change, JsonTypeInfo<T> type,

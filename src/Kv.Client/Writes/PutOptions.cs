@@ -9,8 +9,8 @@ public sealed record PutOptions
     private readonly bool? _keepsTimeToLive;
 
     /// <summary>
-    /// Gets the TTL, from 1 ms to 100 years; null = the key never expires. The TTL starts when the put takes effect, by
-    /// the clock of the region's leader. A later put without a TTL removes it.
+    /// Gets the TTL, from 1 ms to 100 years; null = a put's key never expires, and an update keeps the TTL. The TTL
+    /// starts when the put takes effect, by the clock of the region's leader. A later put without a TTL removes it.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
-using Kv.Recovery.Access;
 using Kv.Recovery.Backup;
 using Kv.Recovery.Data;
 using Kv.Recovery.Text;

@@ -93,9 +93,10 @@ internal sealed class UserCommands
             Issue(edit, user);
         }
 
-        edit.WarnIf(
-            user.Tokens.Count == 0 && edit.Parsed.GetValue(_ttl) is not null,
-            "--ttl has no effect: the user gets no token, and its access does not expire");
+        if (user.Tokens.Count == 0 && edit.Parsed.GetValue(_ttl) is not null)
+        {
+            throw CtlException.Usage("--ttl is for a token, and this user gets none, so its access would not expire");
+        }
     }
 
     private void Issue(PolicyEdit edit, AccessUser user) => edit.IssueToken(user, edit.Parsed.GetValue(_ttl));

@@ -32,7 +32,8 @@ internal static class BackupRotateCommand
             IfOlderThan = parsed.GetValue(arguments.IfOlderThan),
             MetricFile = parsed.GetValue(arguments.MetricFile),
         };
-        Bucket? bucket = OpenBucket(context, options.TakesPoints);
+        bool hasRestic = Restic.IsConfigured(context.Environment.Variable);
+        Bucket? bucket = hasRestic && options.TakesPoints ? OpenBucket(context) : null;
         await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
         BackupOutput output = BackupCommands.OutputOf(context);
         TimeProvider clock = TimeProvider.System;
@@ -49,22 +50,14 @@ internal static class BackupRotateCommand
                 new Report().Fact("backed up", "done", Cell.Of(false)).Fact("reason", "reason", Cell.Of(whyNot)));
         }
 
-        return ExitCode.Success;
+        return hasRestic && bucket is null
+            ? throw CtlException.Failure(
+                "the backup is only on this machine: add --points to upload it, or unset RESTIC_REPOSITORY")
+            : ExitCode.Success;
     }
 
-    private static Bucket? OpenBucket(CommandContext context, bool takesPoints)
+    private static Bucket OpenBucket(CommandContext context)
     {
-        if (!Restic.IsConfigured(context.Environment.Variable))
-        {
-            return null;
-        }
-
-        if (!takesPoints)
-        {
-            context.Warn("this backup is not uploaded; RESTIC_REPOSITORY needs --points");
-            return null;
-        }
-
         var restic = new Restic(context.Environment.Variable, context.Environment.Error);
         if (restic.FindOpenPassword() is { } path)
         {

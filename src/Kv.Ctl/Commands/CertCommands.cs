@@ -130,7 +130,7 @@ internal static class CertCommands
 
         private readonly Option<bool> _overwrite = new("--overwrite")
         {
-            Description = "Replaces a certificate of the same name. Stores reload it without a restart.",
+            Description = "Replaces the certificate and the key of the same name.",
         };
 
         public void AddTo(Command command)

@@ -99,12 +99,15 @@ internal sealed class ExportCommand
 
         // The file is replaced only once the rows can be read.
         await using IRowSource rows = await OpenRowsAsync(parsed, data, range, counters, cancellationToken);
-        await using FileStream? created =
-            resumed is null && path != ToOutput ? ExportFile.Create(path, parsed.GetValue(_overwrite)) : null;
+        bool isResumable = parsed.GetValue(_noSnapshot);
+        await using ExportTarget? created = resumed is null && path != ToOutput
+            ? ExportTarget.Create(path, parsed.GetValue(_overwrite), isResumable)
+            : null;
+        Stream output = resumed ?? created?.File ?? context.Environment.OutputBytes;
         var runner = new ExportRunner(rows, parsed.GetValue(_concurrency), counters);
         long count = await WriteAsync(
-            context.Environment, counters,
-            () => runner.RunAsync(range, resumed ?? created ?? context.Environment.OutputBytes, cancellationToken));
+            context.Environment, counters, () => runner.RunAsync(range, output, cancellationToken));
+        await (created?.CompleteAsync() ?? Task.CompletedTask);
         if (runner.ReservedCount > 0)
         {
             await context.Environment.Error.WriteLineAsync(

@@ -86,7 +86,7 @@ internal static class ImportCommand
     private static Option<string?> Field(string part) => new($"--{part}-field")
     {
         Description = $"The CSV column or JSON property that has the {part} (default: {part}). With this option, "
-            + "all further ones are left out.",
+            + "all further ones are left out; one with a TTL needs --drop-ttl.",
         HelpName = "name",
         CustomParser = result => CommandArguments.Parse(result, static name =>
             name.Trim() is { Length: > 0 } trimmed ? trimmed : throw new FormatException("the name is empty")),

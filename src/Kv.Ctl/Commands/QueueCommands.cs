@@ -24,7 +24,8 @@ internal static class QueueCommands
                 static (queue, id, token) => queue.RetryDeadLetterAsync(id, token)),
             Change(
                 runner, new Command("remove", "Deletes dead letters permanently."), "removed",
-                static (queue, id, token) => queue.RemoveDeadLetterAsync(id, token)),
+                static (queue, id, token) => queue.RemoveDeadLetterAsync(id, token),
+                new Option<bool>("--yes", "-y") { Description = "Confirms --all." }),
         };
 
     private static Command Status(CommandRunner runner)
@@ -133,7 +134,8 @@ internal static class QueueCommands
         new(MessageText.OneLine(text), MessageText.OneLine(text), json => json.WriteStringValue(text));
 
     private static Command Change(
-        CommandRunner runner, Command command, string done, Func<KvQueue, string, CancellationToken, Task<bool>> change)
+        CommandRunner runner, Command command, string done, Func<KvQueue, string, CancellationToken, Task<bool>> change,
+        Option<bool>? yes = null)
     {
         var ids = new Argument<string[]>("id") { Description = "The ids of dead letters." };
         var all = new Option<bool>("--all") { Description = "Takes all dead letters of the queue." };
@@ -164,11 +166,20 @@ internal static class QueueCommands
         });
         command.Add(ids);
         command.Add(all);
+        if (yes is not null)
+        {
+            command.Add(yes);
+        }
+
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(ids) is [_, ..])
             {
                 result.AddError("give either the ids of dead letters, or --all");
+            }
+            else if (yes is not null && result.GetValue(all) && !result.GetValue(yes))
+            {
+                result.AddError("--all deletes every dead letter permanently: check with 'queue dead', then add --yes");
             }
         });
         return command;

@@ -23,14 +23,11 @@ internal sealed class RangeOptions
     /// <summary>Tables show an open bound as a word, which is a valid key too.</summary>
     public static void WarnOfPastedOpenBound(CommandContext context)
     {
-        foreach (OptionResult bound in context.Parsed.CommandResult.Children.OfType<OptionResult>())
+        if (FindPastedOpenBound(context.Parsed.CommandResult) is { } bound)
         {
-            if (bound is { Option.Name: "--start" or "--end", Tokens: [{ Value: AdminReports.OpenBound }] })
-            {
-                context.Warn(
-                    $"{bound.Option.Name} {AdminReports.OpenBound} is the key with that text, so the range may lack "
-                        + "keys that you meant; for an open bound, leave out the option");
-            }
+            context.Warn(
+                $"{bound} {AdminReports.OpenBound} is the key with that text, so the range may lack keys that you "
+                    + "meant; for an open bound, leave out the option");
         }
     }
 
@@ -49,6 +46,12 @@ internal sealed class RangeOptions
                 result.AddError(
                     $"{empty} is empty, as after a variable that is not set; give it a value, or leave it out"
                         + (hasAll ? " (--all selects every key)" : ""));
+            }
+            else if (RejectsEmpty && FindPastedOpenBound(result) is { } pasted)
+            {
+                result.AddError(
+                    $"{pasted} {AdminReports.OpenBound} is no open bound: leave out the option, or write "
+                        + $"{ByteText.TextPrefix}{AdminReports.OpenBound} for the key with that text");
             }
             else if (CommandArguments.KeyOrNull(result, Prefix) is not null && (start is not null || end is not null))
             {
@@ -81,6 +84,11 @@ internal sealed class RangeOptions
         return new ScanRange(
             CommandArguments.KeyOrNull(parsed.CommandResult, Start) ?? [], end is { Length: > 0 } ? end : null);
     }
+
+    private static string? FindPastedOpenBound(CommandResult result) => result.Children.OfType<OptionResult>()
+        .FirstOrDefault(static bound =>
+            bound is { Option.Name: "--start" or "--end", Tokens: [{ Value: AdminReports.OpenBound }] })
+        ?.Option.Name;
 
     private string? FindEmpty(CommandResult result) =>
         new[] { Prefix, Start, End }.FirstOrDefault(option => CommandArguments.KeyOrNull(result, option) is [])?.Name;

@@ -73,9 +73,10 @@ internal static class RestoreCommand
         if (named is null && points.Where(point => point.ClusterId != chosen.ClusterId && point.Term >= chosen.Term)
             .LastOrDefault(point => point.Time > chosen.Time && point.Time <= time) is { } nearer)
         {
-            context.Warn(
-                $"{nearer.Name} of another cluster is nearer; if that was the primary then, add --cluster "
-                    + new Base.ClusterId(nearer.ClusterId));
+            throw CtlException.Failure(
+                $"{nearer.Name} of another cluster is nearer than {chosen.Name}; name the cluster that was the primary "
+                    + $"then, with --cluster {new Base.ClusterId(nearer.ClusterId)} or --cluster "
+                    + new Base.ClusterId(chosen.ClusterId));
         }
 
         var backup = FinishedBackup.Open(files, chosen.Name);

@@ -51,7 +51,8 @@ internal sealed class CsvColumns
             if (names.Count(wanted.IsKey) == 1 && names.Count(wanted.IsValue) == 1)
             {
                 bool isPadded = header.Contains($"{(char)delimiter} ", StringComparison.Ordinal);
-                return new CsvColumns(delimiter, names, wanted, isPadded, quotes);
+                bool isQuoted = quotes == CsvQuotes.Unknown && header.Contains('"', StringComparison.Ordinal);
+                return new CsvColumns(delimiter, names, wanted, isPadded, isQuoted ? CsvQuotes.Csv : quotes);
             }
         }
 
@@ -103,6 +104,10 @@ internal sealed class CsvColumns
             return null;
         }
     }
+
+    /// <summary>Whether a line would give a key and a value, if it stood below the header.</summary>
+    public bool FitsRow(string line) =>
+        Read(Encoding.UTF8.GetBytes(line), out _) is { Key.Text.Length: > 0, Value.Text.Length: > 0 };
 
     private string? WhyBad(List<string?> fields)
     {

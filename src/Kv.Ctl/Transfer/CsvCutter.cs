@@ -12,7 +12,14 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
     private const string QuotesAreData = "if quotes are data and each line is a row, give --quotes none";
     private const string BackslashAdvice = """write the file again as JSON lines, or with "" for each \" in a field""";
 
+    // Databases write such files without quoting, so there a quote may be data.
+    private readonly bool _doubtsQuotes = quotes == CsvQuotes.Unknown && delimiter is (byte)'\t' or (byte)'|';
+
     private State _state;
+    private string? _doubt;
+    private int _needlessQuotes;
+    private bool _needsQuotes;
+    private bool _hasQuotedDelimiter;
     private byte _lastQuoted;
     private bool _hasQuotedLineEnd;
 
@@ -29,9 +36,11 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
 
     public string? MissingAtEnd => _state == State.Quoted ? $"a quoted field does not end; {QuotesAreData}" : null;
 
-    public string? Doubt { get; private set; }
+    public string? Doubt => _doubt ?? (_doubtsQuotes && _needlessQuotes > 0
+        ? $"a field has quotes that it does not need; {QuotesAreData}, and otherwise --quotes csv"
+        : null);
 
-    public void Begin() => (_state, Doubt) = (State.FieldStart, null);
+    public void Begin() => (_state, _doubt, _needlessQuotes) = (State.FieldStart, null, 0);
 
     public int FindEnd(ReadOnlySpan<byte> bytes, ref int scanned, bool isAtEnd)
     {
@@ -110,16 +119,20 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
         if (next == '"')
         {
             _state = State.AtQuote;
+            _needlessQuotes += _needsQuotes ? 0 : 1;
             return;
         }
 
-        // Databases write TSV without quoting, so a stray quote in each of two rows would join all rows between them.
+        // A stray quote in each of two rows would join all rows between them.
         _hasQuotedLineEnd |= next is (byte)'\n' or (byte)'\r';
-        if (_hasQuotedLineEnd && next == '\t' && delimiter == '\t' && quotes == CsvQuotes.Unknown)
+        _hasQuotedDelimiter |= next == delimiter;
+        if (_doubtsQuotes && _hasQuotedLineEnd && _hasQuotedDelimiter)
         {
-            Doubt ??= $"a quoted field has lines that look like rows; {QuotesAreData}, and otherwise --quotes csv";
+            _doubt ??= $"a quoted field has lines that look like rows; {QuotesAreData}, and otherwise --quotes csv";
         }
 
+        // Spreadsheets quote a comma whatever the delimiter is.
+        _needsQuotes |= _hasQuotedLineEnd || _hasQuotedDelimiter || next == ',';
         _lastQuoted = next;
     }
 
@@ -128,17 +141,19 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
         switch (_state, (char)next)
         {
             case (State.FieldStart, '"') when quotes != CsvQuotes.None:
-                (_lastQuoted, _hasQuotedLineEnd) = (0, false);
+                (_lastQuoted, _hasQuotedLineEnd, _hasQuotedDelimiter, _needsQuotes) = (0, false, false, false);
                 return State.Quoted;
             case (State.FieldStart, ' ') when isPadded:
                 return State.FieldStart;
             case (State.AtQuote, '"'):
+                _needlessQuotes -= _needsQuotes ? 0 : 1;
+                _needsQuotes = true;
                 return State.Quoted;
             case (State.AtQuote or State.Closed, ' '):
                 return State.Closed;
             case (State.AtQuote or State.Closed, _):
                 string advice = _lastQuoted == '\\' ? BackslashAdvice : QuotesAreData;
-                Doubt = $"text follows the quote that closes a field, which RFC 4180 does not allow; {advice}";
+                _doubt = $"text follows the quote that closes a field, which RFC 4180 does not allow; {advice}";
                 return State.Plain;
             default:
                 return State.Plain;

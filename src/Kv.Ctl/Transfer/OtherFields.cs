@@ -1,4 +1,4 @@
-using Kv.Recovery.Text;
+using System.Text.RegularExpressions;
 
 namespace Kv.Ctl.Transfer;
 
@@ -6,7 +6,7 @@ namespace Kv.Ctl.Transfer;
 /// What the further columns or properties of another program's row say about its key and value: how they are encoded,
 /// and that the key expires. The rest, such as revisions and flags, is dropped.
 /// </summary>
-internal sealed class OtherFields(RowFields fields)
+internal sealed partial class OtherFields(RowFields fields)
 {
     private string? _keyEncoding;
     private string? _valueEncoding;
@@ -36,27 +36,28 @@ internal sealed class OtherFields(RowFields fields)
         _isOfEtcd |= name == "mod_revision";
         if (text?.Trim() is not (null or "" or "0" or "-1" or "false"))
         {
-            _expiry ??= NamesExpiry(name) ? name : null;
+            _expiry ??= ExpiryName().IsMatch(name) ? name : null;
             _hasSession |= name == "Session";
         }
     }
 
     public RowText ToRow(string key, string value) =>
-        new(new(key, _keyEncoding ?? EncodingOf(fields.Key)), new(value, _valueEncoding ?? EncodingOf(fields.Value)))
+        new(StringOf(fields.Key, key, _keyEncoding), StringOf(fields.Value, value, _valueEncoding))
         {
+            Source = !IsOfKnownStore ? RowSource.Unknown : _isOfEtcd ? RowSource.Etcd : RowSource.Consul,
+
             // A session is Consul's lease.
             UnreadExpiry = _expiry ?? (IsOfKnownStore && _hasSession ? "Session" : null),
         };
 
-    /// <summary>Both stores write the value in base64, and etcd also the key.</summary>
-    private string? EncodingOf(string field) =>
-        IsOfKnownStore && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field)))
-            ? ByteText.Base64Encoding
-            : null;
-
     /// <summary>A match only asks the user, so a name that means something else loses nothing.</summary>
-    private static bool NamesExpiry(string name) => name.Contains("expir", StringComparison.OrdinalIgnoreCase)
-        || name.StartsWith("ttl", StringComparison.OrdinalIgnoreCase)
-        || name.EndsWith("ttl", StringComparison.OrdinalIgnoreCase)
-        || name.ToUpperInvariant() is "LEASE" or "EXP" or "EXPTIME" or "TIME_TO_LIVE" or "TIMETOLIVE";
+    [GeneratedRegex("Ttl|TTL|Lease|(?i:expir|(?<![a-z])(ttl|lease)|ttl$|^(exp|exptime|time_?to_?live)$)")]
+    private static partial Regex ExpiryName();
+
+    /// <summary>Both stores write the value in base64, and etcd also the key.</summary>
+    private StringWithEncoding StringOf(string field, string text, string? encoding) => new(text, encoding)
+    {
+        IsBase64InDump = encoding is null && IsOfKnownStore
+            && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field))),
+    };
 }

@@ -154,15 +154,14 @@ internal static class RowJson
         long? sequence = null;
         RowCondition? condition = null;
         bool deletes = false;
+        bool hasFlags = false;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             string name = BoundedText.Of(ref reader);
             reader.Read();
             if (name == "flags" && reader.TokenType == JsonTokenType.Number)
             {
-                // 'consul kv export' alone has them, and its values are base64.
-                keyEncoding = ByteText.TextEncoding;
-                valueEncoding = ByteText.Base64Encoding;
+                hasFlags = true;
                 continue;
             }
 
@@ -203,6 +202,13 @@ internal static class RowJson
         if (deletes && (value is not null || condition is null))
         {
             return $"\"{DeleteName}\" needs \"{ConditionJson.Name}\", and no \"value\"";
+        }
+
+        if (hasFlags)
+        {
+            // 'consul kv export' alone has them, and its values are base64.
+            keyEncoding ??= ByteText.TextEncoding;
+            valueEncoding ??= ByteText.Base64Encoding;
         }
 
         row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding))

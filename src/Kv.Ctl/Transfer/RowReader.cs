@@ -189,6 +189,18 @@ internal sealed class RowReader : IDisposable
 
     private InputRow Decide(InputRecord record, RowText text)
     {
+        if ((text.Source, _records.Cutter) is (RowSource.Etcd, EtcdCutter) or (RowSource.Consul, JsonCutter))
+        {
+            text = text.InDump();
+        }
+        else if ((text.Key.IsBase64InDump || text.Value.IsBase64InDump) && _options.Notation != Notation.Text)
+        {
+            throw CtlException.Failure(
+                $"{_name}:{record.Line}: the row was taken out of a dump of etcd or Consul, and may be in base64 or "
+                    + "decoded, so the import stops before it; import the dump as it was written, or add --notation "
+                    + "text if the strings are decoded");
+        }
+
         if (_notation == Notation.Unknown && text.IsAmbiguous)
         {
             throw CtlException.Failure(
@@ -342,6 +354,14 @@ internal sealed class RowReader : IDisposable
             return null;
         }
 
+        CsvColumns columns = CsvColumns.Of(lines[count], fields, _options.Quotes)!;
+        if (lines.Take(count).FirstOrDefault(columns.FitsRow) is { } row)
+        {
+            throw CtlException.Failure(
+                $"{_name}: '{Shorten(row)}' is above the header, and may be a title or a row; remove it, or move the "
+                    + "header to the top; nothing was imported");
+        }
+
         for (int i = 0; i < count; i++)
         {
             await SkipLineAsync(cancellationToken);
@@ -349,7 +369,7 @@ internal sealed class RowReader : IDisposable
 
         Warnings.Enqueue(
             $"{_name}: skipped {QuantityText.Of(count, "line", "lines")} above the header, from '{Shorten(lines[0])}'");
-        return CsvColumns.Of(lines[count], fields, _options.Quotes);
+        return columns;
     }
 
     /// <summary>Takes the next line that is not blank.</summary>

@@ -4,6 +4,14 @@ using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 
+/// <summary>The store whose revision fields a row has.</summary>
+internal enum RowSource
+{
+    Unknown,
+    Etcd,
+    Consul,
+}
+
 /// <summary>A row as it is written in a file; what its strings mean is not decided yet.</summary>
 internal readonly record struct RowText(StringWithEncoding Key, StringWithEncoding Value)
 {
@@ -22,11 +30,16 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
     /// <summary>The field that seems to give the key a TTL or a lease, which the row lacks; null = none.</summary>
     public string? UnreadExpiry { get; init; }
 
+    public RowSource Source { get; init; }
+
     /// <summary>How the row was read, if its author may have meant something else.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Whether a string of it means different bytes in each <see cref="Notation"/>.</summary>
     public bool IsAmbiguous => Key.IsAmbiguous || Value.IsAmbiguous;
+
+    /// <summary>The row as a part of its store's own dump.</summary>
+    public RowText InDump() => this with { Key = Key.InDump(), Value = Value.InDump() };
 
     /// <summary>Null, with the reason in <paramref name="error"/>, when no such row can be put.</summary>
     public KeyValueRow? ToRow(Notation notation, out string? error)
@@ -64,6 +77,12 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
 internal readonly record struct StringWithEncoding(string Text, string? Encoding)
 {
     public bool IsAmbiguous => Encoding is null && ByteText.HasForm(Text);
+
+    /// <summary>Whether the store that the row comes from writes this string in base64.</summary>
+    public bool IsBase64InDump { get; init; }
+
+    public StringWithEncoding InDump() =>
+        new(Text, Encoding ?? (IsBase64InDump ? ByteText.Base64Encoding : ByteText.TextEncoding));
 
     /// <summary>Throws <see cref="FormatException"/> with a one-line message when it is not written so.</summary>
     public byte[] ToBytes(Notation notation) => Encoding switch

@@ -81,8 +81,8 @@ internal sealed class Joins(Leadership lead)
     private string? WhyNotGrow() =>
         lead.Driver.Started.BootstrapsAloneBy is { } setting && lead.Stores is { All.Count: 1, VotersMin: 0 }
             ? $"its only store, at {lead.Stores.All.First().Info.PeerAddress}, runs with {setting}, and would "
-                + "bootstrap a second cluster if it lost its directory: restart that store with cluster.founding=wait, "
-                + "and then start this one again"
+                + "bootstrap a second cluster if it lost its directory: restart that store with cluster.founding=wait "
+                + "and without cluster.adminTokenFile, and then start this one again"
             : null;
 
     private void OnId(ulong? id, StoreInfo told, ulong attempt, string address, Action<JoinAnswer> done)

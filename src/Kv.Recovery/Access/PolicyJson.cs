@@ -17,8 +17,8 @@ internal static partial class PolicyJson
     public static string WriteFile(AccessPolicy policy) => Write(policy, static grant => grant switch
     {
         { Prefix: "" } => new Grant(grant.Right, All: true),
-        { Start: "" } => new Grant(grant.Right, End: grant.End),
-        { End: "" } => new Grant(grant.Right, Start: grant.Start),
+        { Start: "" } => new Grant(grant.Right, End: grant.End!),
+        { End: "" } => new Grant(grant.Right, Start: grant.Start!),
         _ => grant,
     });
 
@@ -45,8 +45,8 @@ internal static partial class PolicyJson
     internal sealed record Role(Grant?[] Grants, bool Audit = false);
 
     internal sealed record Grant(
-        string Right, [DisallowNull] string? Prefix = null, [DisallowNull] string? Start = null,
-        [DisallowNull] string? End = null, bool All = false);
+        string Right, [DisallowNull] string? Prefix = null!, [DisallowNull] string? Start = null!,
+        [DisallowNull] string? End = null!, bool All = false);
 
     internal sealed record User(
         string[]? Roles = null, string[]? Certificates = null, ulong RequestsPerSecond = 0, ulong BytesPerSecond = 0,

@@ -83,13 +83,13 @@ internal sealed class DataFolder : IDisposable
         IDisposable? folderLock = null;
         try
         {
-            bool isEmpty = FolderMark.Judge(files, path, out _) == FolderKind.Empty;
-            files.CreateDirectory(path);
-            folderLock = files.LockDirectory(path);
-            if (options.NeedsAccessControl && !isEmpty)
+            if (FolderMark.Judge(files, path, out _) != FolderKind.Empty && options.NeedsAccessControl)
             {
                 OpenClusterCheck.RunBeforeOpening(path);
             }
+
+            files.CreateDirectory(path);
+            folderLock = files.LockDirectory(path);
 
             // The first of all: a store that was full needs room to start.
             var reserve = new DiskReserve(

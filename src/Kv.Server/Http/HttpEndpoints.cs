@@ -32,7 +32,8 @@ internal sealed class HttpEndpoints(
     private Task RouteAsync(HttpContext http, PortCall call)
     {
         // Load balancers probe with a name of their own, and a probe shows no data.
-        bool isProbe = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz";
+        bool isProbe = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz"
+            && HttpApi.TargetOf(http) is null;
         if (!http.Request.IsHttps && !isProbe && !IsOurHost(http.Request.Host.Host))
         {
             return WriteAsync(http, StatusCodes.Status421MisdirectedRequest, Plain,

@@ -53,8 +53,8 @@ internal static class Founders
         if (options.AdminTokenFile is not null && options.Founders.Count == 0 && BootstrapsAloneBy(options) is null)
         {
             throw Invalid(
-                "cluster.adminTokenFile is for a store that bootstraps by itself; a joining store needs none, and a "
-                    + "waiting one gets its administrator from 'kvctl cluster init --admin'");
+                "remove cluster.adminTokenFile: it is for a store that bootstraps by itself. A cluster that exists "
+                    + "keeps its administrator, and a waiting store gets one from 'kvctl cluster init --admin'");
         }
 
         if (options.AdminTokenFile is not null && options.IsExposed)

@@ -25,7 +25,7 @@ internal static class SettingTable
             o with { ListenPeer = SettingText.Listen(v) }),
         One("listen.http", "address and port for status and metrics (HTTP)",
             (o, v) => o with { ListenHttp = SettingText.Listen(v) }),
-        One("listen.allowPlaintext", "listen beyond loopback without TLS",
+        One("listen.allowPlaintext", "listen beyond loopback without TLS; needs access.allowOpen",
             (o, v) => o with { AllowPlaintext = SettingText.Flag(v) }),
         One("transport.clients", "framed: the .NET client may use a framed stream; grpc: only gRPC",
             (o, v) => o with { FramesClients = SettingText.OneOf(v, "framed", "grpc") == "framed" }),

@@ -72,8 +72,8 @@ internal sealed class MultiplexedCalls(
         {
             Port = _ports[index],
             TimeoutMs = _timeoutMs,
-            KeyHeader = asked.IdempotencyKey,
-            FirstSentHeader = asked.FirstSent,
+            KeyHeader = asked.IdempotencyKey is "" ? null : asked.IdempotencyKey,
+            FirstSentHeader = asked.FirstSent is "" ? null : asked.FirstSent,
         };
         MultiplexedResult result;
         try

@@ -78,7 +78,7 @@ internal sealed class RoutedCall(
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
     public string? IdempotencyKey => KeyHeader switch
     {
-        null or "" => null,
+        null => null,
         var text when text.Trim('"') is { Length: > 0 and <= KeyCharsMax } key => key,
         _ => throw GatewayException.Invalid($"an idempotency key has 1 to {KeyCharsMax} characters"),
     };
@@ -157,7 +157,7 @@ internal sealed class RoutedCall(
     public TransactionId? OnceOf(Request write)
     {
         ulong sentMs = 0;
-        if (FirstSentHeader is { Length: > 0 } text)
+        if (FirstSentHeader is { } text)
         {
             if (IdempotencyKey is null
                 || !ulong.TryParse(text, CultureInfo.InvariantCulture, out sentMs) || sentMs == 0)

@@ -6,7 +6,6 @@ using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.Raft.V1;
 using Kv.Raft;
-using Kv.Store.Changes;
 using Kv.Store.Meta;
 
 namespace Kv.Store.Apply;

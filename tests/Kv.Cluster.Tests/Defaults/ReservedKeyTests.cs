@@ -40,6 +40,20 @@ public sealed class ReservedKeyTests
         Assert.Equal("kvctl/restored=v kvctl/standby=v", await lab.ScanAsync(""));
     }
 
+    [Fact]
+    [Sweep]
+    public async Task RestoreToAReservedKey_IsRejectedByItsDryRun()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("a/standby/role=v");
+        (await lab.RunAsync("backup", lab["backup"])).Succeeded();
+
+        KvctlResult dry = await lab.RunAsync("restore", lab["backup"], "--prefix", "a/", "--to", "kvctl/", "--dry-run");
+
+        Assert.Equal(1, dry.ExitCode);
+        Assert.Contains("reserved key kvctl/standby/role", dry.Error, StringComparison.Ordinal);
+    }
+
     private static async Task RejectedByClientAsync(KvClient kv, string key)
     {
         Func<Task>[] writes =

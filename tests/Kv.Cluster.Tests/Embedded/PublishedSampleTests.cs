@@ -56,7 +56,7 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
             {{operate[2]}}
             if env -u KVCTL_TOKEN_FILE kvctl get counter; then false; fi
             dashboard_shows_backup() {
-              curl -fs --cacert certs/ca.crt -u ":$(<ann.token)" \
+              curl -fs --cacert certs/ca.crt --cert "$KVCTL_CERT" --key "$KVCTL_KEY" -u ":$(<ann.token)" \
                 https://shop-1.shop.default.svc:7402/dashboard/cluster.json | grep -o '"lastBackupUnixMs":[1-9]'
             }
             eventually dashboard_shows_backup
@@ -75,6 +75,7 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
             {{move[0]}}
             export KVCTL_SEEDS=kv-0.shop.default.svc:7400,kv-1.shop.default.svc:7400,kv-2.shop.default.svc:7400
             variables+=("ConnectionStrings__Kv=$KVCTL_SEEDS" Kv__Tls__CaFile=/run/tls/ca.crt)
+            variables+=(Kv__Tls__CertificateFile=/run/tls/tls.crt Kv__Tls__KeyFile=/run/tls/tls.key)
             deploy /run/app
             {{move[1]}}
             eventually kvctl cluster check

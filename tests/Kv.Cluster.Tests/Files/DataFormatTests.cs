@@ -257,7 +257,8 @@ public sealed partial class DataFormatTests : IDisposable
             cluster.Start();
             await cluster.WaitReadyAsync(Timeout.InfiniteTimeSpan, Token);
 
-            string exported = (await Kvctl.RunAsync(cluster.Seeds, ["export", "-", .. flags])).Succeeded().Output;
+            string[] export = ["export", "-", "--no-snapshot", .. flags];
+            string exported = (await Kvctl.RunAsync(cluster.Seeds, export)).Succeeded().Output;
             Assert.True(expected == exported, $"{exported.Length} characters were exported, not {expected.Length}");
             Assert.Equal(
                 $"next\t{nextOrder}\n",

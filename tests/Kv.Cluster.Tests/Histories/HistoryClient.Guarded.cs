@@ -203,7 +203,7 @@ internal sealed partial class HistoryClient
         try
         {
             DeleteRangeResult result = await _client.DeleteRangeAsync(
-                HistoryKeys.Bound(first), HistoryKeys.Bound(first + count), cancel);
+                KvRange.OpenWhereEmpty(HistoryKeys.Bound(first), HistoryKeys.Bound(first + count)), cancel);
             long now = _history.Now;
             if (!result.Finished)
             {

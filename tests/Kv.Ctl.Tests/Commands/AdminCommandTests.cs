@@ -161,7 +161,7 @@ public sealed class AdminCommandTests : IDisposable
         string table = (await _ctl.RunAsync("region", "list", "-o", "table")).Output;
         Assert.Matches(@"(?s)\(open\) +│ 0x01 .* 0x06 +│ \(open\) ", table);
         Assert.Contains("--start (open) is the key", (await _ctl.RunAsync("scan", "--start", "(open)")).Error);
-        Assert.Contains("--end (open) is the key", (await _ctl.RunAsync("export", "-", "--end", "(open)")).Error);
+        (await _ctl.RunAsync("export", "-", "--end", "(open)")).FailedWith(2, "--end (open) is no open bound");
         Assert.Empty((await _ctl.RunAsync("scan", "--start", "text:(open)")).Error);
         string three = (await _ctl.RunAsync("region", "list", "-n", "3")).Output;
         Assert.Equal(3, three.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);

@@ -26,7 +26,8 @@ public sealed class QueueCommandTests
         Assert.Equal("a\n\eb", $"{(await JsonAsync("dead", "mail"))[2]!["error"]}");
         Assert.Equal(1, (int)(await JsonAsync("retry", "mail", Ids[1]))["retried"]!);
         (await _ctl.RunAsync("queue", "remove", "mail", Ids[1])).FailedWith(3, "no dead letter", "removed 0 of 1");
-        Assert.Equal(2, (int)(await JsonAsync("remove", "mail", "--all"))["removed"]!);
+        (await _ctl.RunAsync("queue", "remove", "mail", "--all")).FailedWith(2, "--yes");
+        Assert.Equal(2, (int)(await JsonAsync("remove", "mail", "--all", "--yes"))["removed"]!);
         Assert.StartsWith(
             $"ready\t1\ndelayed\t1\ndead\t0\noldest_id\t{Ids[1]}\n",
             (await _ctl.RunAsync("queue", "status", "mail")).Output);

@@ -143,6 +143,21 @@ public sealed class ExportTests : IDisposable
     }
 
     [Fact]
+    public async Task Export_ThatFails_LeavesNoPart_AndKeepsTheEarlierFile()
+    {
+        _ctl.Data["a"] = "1"u8.ToArray();
+        await _ctl.RunAsync("export", File);
+        string earlier = await System.IO.File.ReadAllTextAsync(File, TestContext.Current.CancellationToken);
+        _ctl.Data.BeforeRow = _ => throw new Client.KvTimeoutException("too late");
+
+        (await _ctl.RunAsync("export", File, "--overwrite")).FailedWith(1, "too late");
+        (await _ctl.RunAsync("export", File + ".new")).FailedWith(1, "too late");
+
+        Assert.Equal(earlier, await System.IO.File.ReadAllTextAsync(File, TestContext.Current.CancellationToken));
+        Assert.Equal([File], Directory.GetFiles(Path.GetDirectoryName(File)!, Path.GetFileName(File) + "*"));
+    }
+
+    [Fact]
     public async Task Export_ResumedWithAnotherRange_IsRefusedByName()
     {
         _ctl.Data["m"] = "1"u8.ToArray();

@@ -12,7 +12,7 @@ public sealed class ImportFieldTests
 
     [Theory]
     [InlineData("Prices\nkey,value\n", "skipped 1 line above the header, from 'Prices'")]
-    [InlineData("\ufeffPrices, 5\" disks;\r\n;\r\n\r\nKey,Value\r\n", "skipped 2 lines")]
+    [InlineData("\ufeffPrices of 5\" disks,\r\n;\r\n\r\nKey,Value\r\n", "skipped 2 lines")]
     [InlineData("sep=,\n[Draft] Prices\nkey,value\n", "from '[Draft] Prices'")]
     [InlineData("[Draft] Prices\nkey,value\n", "from '[Draft] Prices'")]
     public async Task TitleAboveTheHeader_IsSkipped_AndNamed(string head, string warning)
@@ -22,6 +22,13 @@ public sealed class ImportFieldTests
         Assert.Equal(0, result.ExitCode);
         Assert.Contains(warning, result.Error, StringComparison.Ordinal);
         Assert.Equal(["a=1", "b=2"], Rows());
+    }
+
+    [Fact]
+    public async Task RowAboveTheHeader_AsInASortedFile_IsNoTitle()
+    {
+        (await ImportAsync("a,1\nkey,value\nz,2\n")).FailedWith(1, "'a,1' is above the header");
+        Assert.Empty(Rows());
     }
 
     [Fact]

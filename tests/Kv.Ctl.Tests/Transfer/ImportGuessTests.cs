@@ -26,8 +26,6 @@ public sealed class ImportGuessTests : IDisposable
     [InlineData($$"""{{Header}},"kvs":[{{Colour}}],"more":true}{{"\n"}}{{Header}},"kvs":[{{Empty}}]}{{"\n"}}""")]
     [InlineData("\ufeff{\r\n  \"header\": {\r\n    \"cluster_id\": 1\r\n  },\r\n"
         + $"\"kvs\": [\n{Colour},\n{Empty}\n]\n}}")]
-    [InlineData($"[{Colour},{Empty}]")]
-    [InlineData($"{Colour}\n{Empty}\n")]
     [InlineData("""
         [{"LockIndex":0,"Key":"a/c","Flags":0,"Value":"cmVk","CreateIndex":4,"ModifyIndex":9},
          {"LockIndex":0,"Key":"a/e","Flags":7,"Value":null,"CreateIndex":5,"ModifyIndex":5}]
@@ -44,6 +42,49 @@ public sealed class ImportGuessTests : IDisposable
     }
 
     [Theory]
+    [InlineData($"[{Colour}]")]
+    [InlineData($"{Colour}\n")]
+    [InlineData("key,value,create_revision,mod_revision\nYS9j,cmVk,4,9\n")]
+    public async Task RowsTakenOutOfADump_AreNotDecodedOnAGuess(string rows)
+    {
+        (await ImportAsync(rows, "--key-field", "key")).FailedWith(1, "base64", "--notation text");
+        Assert.Empty(Rows());
+
+        Assert.Equal(0, (await ImportAsync(rows, "--key-field", "key", "--notation", "text")).ExitCode);
+        Assert.Equal(["YS9j=cmVk"], Rows());
+    }
+
+    [Fact]
+    public async Task NamedEncoding_CountsBesideConsulsFlags()
+    {
+        await ImportAsync("""{"key":"b","value":"abcd","value_encoding":"text","flags":3}""");
+
+        Assert.Equal(["b=abcd"], Rows());
+    }
+
+    [Theory]
+    [InlineData("key|value\na|\"x\nb|y\nc|5\"\n", 3)]
+    [InlineData("key\tvalue\n\"a\tx\nb\"\ty\n", 2)]
+    [InlineData("key\tvalue\na\t\"hello\"", 1)]
+    public async Task QuotesInADatabasesDump_NeedTheUsersWord(string rows, int count)
+    {
+        (await ImportAsync(rows)).FailedWith(1, ":2:", "--quotes none", "--quotes csv");
+
+        Assert.Equal(0, (await ImportAsync(rows, "--quotes", "none")).ExitCode);
+        Assert.Equal(count, Rows().Count());
+    }
+
+    [Theory]
+    [InlineData("\"key\"\t\"value\"\n\"a\"\t\"x\"\n", "a=x")]
+    [InlineData("key\tvalue\na\t\"x\"\"y\"\n", "a=x\"y")]
+    [InlineData("key\tvalue\na\t\"x, y\"\n", "a=x, y")]
+    public async Task QuotesOfASpreadsheet_AreRemoved(string rows, string meant)
+    {
+        Assert.Equal(0, (await ImportAsync(rows)).ExitCode);
+        Assert.Equal([meant], Rows());
+    }
+
+    [Theory]
     [InlineData($$"""{{Header}},"kvs":[{{Colour}}""", "truncated")]
     [InlineData($$"""{{Header}},"kvs":[{{Colour}}]} Error: deadline exceeded""", "other text follows")]
     public async Task IncompleteOutputOfEtcdctl_IsRejectedBeforeAnyWrite(string dump, string cause)
@@ -56,6 +97,8 @@ public sealed class ImportGuessTests : IDisposable
     [InlineData($$"""{{Header}},"kvs":[{{Colour}},{{Leased}}]}""", "'lease'", 2)]
     [InlineData("""[{"Key":"a","Value":"eA==","Session":"ab","CreateIndex":4,"ModifyIndex":9}]""", "'Session'", 1)]
     [InlineData("""[{"key":"a","ttl":-1,"value":"1"},{"db":0,"key":"b","ttl":600,"value":"2"}]""", "'ttl'", 2)]
+    [InlineData("key,value,release,cache_ttl_seconds\na,1,2,3\n", "'cache_ttl_seconds'", 1)]
+    [InlineData("key,value,settlement,lease_id\na,1,2,3\n", "'lease_id'", 1)]
     [InlineData("key,value,Expires At\na,1,\nb,2,2030-01-01\n", ":3: 'Expires At'", 2)]
     public async Task TtlOrLeaseOfAnotherProgram_IsDroppedOnlyWithConsent(string dump, string field, int count)
     {

@@ -85,7 +85,9 @@ internal sealed class JsonUpdate(StoredJson document, JsonOrigins origins, Utf8J
         switch (type?.Kind, changed.ValueKind)
         {
             case (JsonTypeInfoKind.Object, JsonValueKind.Object):
+                origins.Enter(changed);
                 WriteObject(stored, changed, declared!);
+                origins.Leave();
                 break;
             case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
                 WriteList(stored, changed, type!);

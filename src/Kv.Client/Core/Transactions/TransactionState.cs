@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Kv.Protocol.V1;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Core;
 

@@ -85,11 +85,16 @@ internal sealed class PartialRestore(
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // They belong to their cluster. A key that --to has moved there is rejected like any other write.
-            if (!ReservedKeys.Contain(pair.Key.Span) || !options.To.AsSpan().SequenceEqual(options.Prefix))
+            // Reserved keys belong to their cluster, so they are neither restored nor deleted.
+            if (!ReservedKeys.Contain(pair.Key.Span))
             {
                 counters.AddRow(RowCodec.BytesOf(pair.New));
                 yield return pair;
+            }
+            else if (pair.New.Value is not null && !options.To.AsSpan().SequenceEqual(options.Prefix))
+            {
+                throw RecoveryException.Failure(
+                    $"--to would write the reserved key {ByteText.Format(pair.Key.Span)}; give another prefix");
             }
         }
     }

@@ -2,7 +2,6 @@
 // saw. The new positions are in the recovery's own batch, so the region serves no number before them.
 using Kv.Engine;
 using Kv.Protocol;
-using Kv.Store.Apply;
 
 namespace Kv.Store.Changes;
 
