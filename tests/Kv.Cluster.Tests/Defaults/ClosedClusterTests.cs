@@ -13,7 +13,7 @@ public sealed class ClosedClusterTests
     private const int RejectedByCluster = 6;
 
     /// <summary>A second store then gets no replica, so placement stays on the first.</summary>
-    private static readonly string[] OneReplica =
+    private static readonly string[] OnePeer =
         ["--set", "placement.votersPerRegion=1", "--set", "placement.peerMovesMax=0"];
 
     [Fact]
@@ -108,17 +108,17 @@ public sealed class ClosedClusterTests
         await stores.KillAsync(1);
 
         // A restart forgets what the other store needs.
-        await stores.StartAsync(0, ["--wait-init", .. AllowOpen, .. OneReplica]);
+        await stores.StartAsync(0, ["--wait-init", .. AllowOpen, .. OnePeer]);
         await stores.WaitReadyAsync(0);
         (await stores.RunAsync(0, ["access", "mode", "off", .. stores.AsAdmin])).FailedWith(1, "change is recorded");
-        KvServerRun returned = await stores.StartAsync(1, OneReplica);
+        KvServerRun returned = await stores.StartAsync(1, OnePeer);
         await returned.SaysAsync("still enforces the policy");
         await stores.WaitReadyAsync(1);
 
         Assert.Equal(HttpStatusCode.OK, await stores.GetAsync(0, "v1/keys/key"));
         Assert.Equal(HttpStatusCode.Unauthorized, await stores.GetAsync(1, "v1/keys/key"));
         Assert.Equal(HttpStatusCode.Unauthorized, await stores.GetAsync(1, "status"));
-        await (await stores.StartAsync(1, OneReplica)).RefusedAsync(Misconfigured, Setting);
+        await (await stores.StartAsync(1, OnePeer)).RefusedAsync(Misconfigured, Setting);
     }
 
     [Theory]
@@ -167,7 +167,7 @@ public sealed class ClosedClusterTests
     /// <summary>A cluster of the first store, which allows an open one, and which others may join.</summary>
     private static async Task InitFirstAsync(ExposedStores stores, params string[] options)
     {
-        await (await stores.StartAsync(0, ["--wait-init", .. AllowOpen, .. OneReplica])).SaysAsync("waiting for init");
+        await (await stores.StartAsync(0, ["--wait-init", .. AllowOpen, .. OnePeer])).SaysAsync("waiting for init");
         (await stores.RunAsync(0, ["cluster", "init", "--founders", stores.FirstPeer, .. options])).Succeeded();
         await stores.WaitReadyAsync(0);
     }
@@ -176,7 +176,7 @@ public sealed class ClosedClusterTests
     private static async Task StartMixedAsync(ExposedStores stores)
     {
         await InitFirstAsync(stores, ["--admin", "ann", .. stores.AsAdmin]);
-        await stores.StartAsync(1, [.. stores.JoinFirst, .. OneReplica]);
+        await stores.StartAsync(1, [.. stores.JoinFirst, .. OnePeer]);
         await AssertClosedAsync(stores, 0, 1);
 
         // A store that has confirmed a change has also told placement what it needs.

@@ -24,7 +24,8 @@ public sealed class ImportFormTests : IDisposable
         JsonSerializer.Serialize(Objects()), JsonSerializer.Serialize(Objects(), Indented),
         "\n[" + Lines(",").TrimEnd(',') + "\n]\n",
         string.Join('\n', Objects().Select(static row => JsonSerializer.Serialize(row, Indented))),
-        "key,value\n" + Csv(',', "\n"), "\"Key\";\"Value\"\r\n" + Csv(';', "\r\n"), "KEY\tVALUE\r" + Csv('\t', "\r"),
+        "key,value\n" + Csv(',', "\n"), "\"Key\";\"Value\"\r\n" + Csv(';', "\r\n"),
+        "\"KEY\"\t\"VALUE\"\r" + Csv('\t', "\r"),
         "sep=;\r\nkey;value\r\n" + Csv(';', "\r\n") + ";\r\n;\r\n", "\nkey,value,,\n" + Csv(',', ",,\n"),
     ];
 
