@@ -76,6 +76,11 @@ public abstract class FileCalls
     /// <summary>Takes from other accounts their access to a directory, where this account may.</summary>
     public abstract void CloseDirectory(string path);
 
+    /// <summary>Takes from a file's mode what another file's mode lacks, where files have a mode.</summary>
+    public virtual void NarrowModeTo(string path, string modelPath)
+    {
+    }
+
     /// <summary>Lets other accounts read the file, where the umask would prevent that.</summary>
     public abstract void LetAllRead(string path);
 

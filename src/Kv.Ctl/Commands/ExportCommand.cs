@@ -13,8 +13,6 @@ namespace Kv.Ctl.Commands;
 
 internal sealed class ExportCommand
 {
-    private const string ToOutput = "-";
-
     private readonly Argument<string> _path = new("file")
     {
         Description = """The output file, for JSON lines {"key":"…","value":"…"} in key order; - is standard output.""",
@@ -44,6 +42,9 @@ internal sealed class ExportCommand
 
     public static Command Build(CommandRunner runner) => new ExportCommand().Attach(runner);
 
+    /// <summary>Opened as a file, standard output would be truncated, and would get the summary too.</summary>
+    private static bool IsOutput(string? path) => path is "-" or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1";
+
     private static ScanRange ContinueAfter(byte[] lastKey, ScanRange range, string path)
     {
         bool isInside = KeyOrder.Instance.Compare(lastKey, range.Start) >= 0
@@ -68,7 +69,7 @@ internal sealed class ExportCommand
             {
                 result.AddError("--resume and --overwrite exclude each other");
             }
-            else if (result.GetValue(_resume) && result.GetValue(_path) == ToOutput)
+            else if (result.GetValue(_resume) && IsOutput(result.GetValue(_path)))
             {
                 result.AddError("--resume needs a file: standard output cannot be read back");
             }
@@ -100,7 +101,7 @@ internal sealed class ExportCommand
         // The file is replaced only once the rows can be read.
         await using IRowSource rows = await OpenRowsAsync(parsed, data, range, counters, cancellationToken);
         bool isResumable = parsed.GetValue(_noSnapshot);
-        await using ExportTarget? created = resumed is null && path != ToOutput
+        await using ExportTarget? created = resumed is null && !IsOutput(path)
             ? ExportTarget.Create(path, parsed.GetValue(_overwrite), isResumable)
             : null;
         Stream output = resumed ?? created?.File ?? context.Environment.OutputBytes;
@@ -122,7 +123,7 @@ internal sealed class ExportCommand
             .Fact("time", "ms", Cell.Ms((ulong)TimeProvider.System.GetElapsedTime(start).TotalMilliseconds));
 
         // Standard output is the export itself.
-        TextWriter messages = path == ToOutput ? context.Environment.Error : context.Environment.Output;
+        TextWriter messages = IsOutput(path) ? context.Environment.Error : context.Environment.Output;
         ReportPrinter.Print(report, context.Format, messages, isTerminal: false);
         return ExitCode.Success;
     }

@@ -73,7 +73,7 @@ internal static class ImportCommand
     private static Option<CsvQuotes> Quotes() => new("--quotes")
     {
         Description = "How to read double quotes in CSV. csv: they enclose fields; none: they are data (default: csv, "
-            + "but stop at quoted lines that look like rows).",
+            + "but stop where quotes in a file with tabs or | may be data).",
         HelpName = "csv|none",
         CustomParser = result => CommandArguments.Parse(result, static text => Choices.Plain(text) switch
         {

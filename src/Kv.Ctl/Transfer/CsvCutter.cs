@@ -16,6 +16,7 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
     private readonly bool _doubtsQuotes = quotes == CsvQuotes.Unknown && delimiter is (byte)'\t' or (byte)'|';
 
     private State _state;
+    private DumpShape _shape;
     private string? _doubt;
     private int _needlessQuotes;
     private bool _needsQuotes;
@@ -36,11 +37,11 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
 
     public string? MissingAtEnd => _state == State.Quoted ? $"a quoted field does not end; {QuotesAreData}" : null;
 
-    public string? Doubt => _doubt ?? (_doubtsQuotes && _needlessQuotes > 0
+    public string? Doubt => _doubt ?? _shape.Doubt(_doubtsQuotes) ?? (_doubtsQuotes && _needlessQuotes > 0
         ? $"a field has quotes that it does not need; {QuotesAreData}, and otherwise --quotes csv"
         : null);
 
-    public void Begin() => (_state, _doubt, _needlessQuotes) = (State.FieldStart, null, 0);
+    public void Begin() => (_state, _doubt, _needlessQuotes, _shape) = (State.FieldStart, null, 0, default);
 
     public int FindEnd(ReadOnlySpan<byte> bytes, ref int scanned, bool isAtEnd)
     {
@@ -57,6 +58,7 @@ internal sealed class CsvCutter(byte delimiter, bool isPadded = false, CsvQuotes
             }
             else
             {
+                _shape.Take(next, delimiter);
                 _state = next == delimiter ? State.FieldStart : StateAfter(next);
             }
         }

@@ -18,8 +18,11 @@ internal sealed partial class EtcdCutter : IRecordCutter
     private int _rowStart;
     private bool _isInString;
     private bool _isEscaped;
+    private bool _hasMore;
 
-    public string? MissingAtEnd => _depth > 0 ? "the output of etcdctl does not end" : null;
+    public string? MissingAtEnd => _depth > 0 ? "the output of etcdctl does not end"
+        : _hasMore ? "etcd has more keys; run etcdctl without --limit, or remove \"more\" from the file"
+        : null;
 
     public string? Doubt { get; private set; }
 
@@ -44,6 +47,8 @@ internal sealed partial class EtcdCutter : IRecordCutter
                 Doubt = "other text follows the output of etcdctl; remove it";
             }
 
+            // "more" is the only boolean of a response.
+            _hasMore = (_depth, (char)next) switch { (0, '{') => false, (1, 't') => true, _ => _hasMore };
             _isInString = next == '"';
             _rowStart = _depth == ArrayDepth && next == '{' ? scanned : _rowStart;
             _depth += next switch { (byte)'{' or (byte)'[' => 1, (byte)'}' or (byte)']' => -1, _ => 0 };

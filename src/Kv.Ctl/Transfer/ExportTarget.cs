@@ -19,17 +19,30 @@ internal sealed class ExportTarget : IAsyncDisposable
     public FileStream File { get; }
 
     /// <param name="path">The file's name.</param>
-    /// <param name="overwrite">Whether it may exist.</param>
+    /// <param name="overwrite">Whether it may hold data.</param>
     /// <param name="isResumable">Whether a part of it is of use, so that it is written in place.</param>
     public static ExportTarget Create(string path, bool overwrite, bool isResumable)
     {
         // Devices and pipes have no length. Those, and links, must stay what they are.
         var found = new FileInfo(path);
-        bool isReplaced = Path.Exists(path)
-            ? overwrite && found is { Exists: true, LinkTarget: null, Length: > 0 }
-            : found.LinkTarget is null;
-        string? partial = isReplaced && !isResumable ? $"{path}.{Environment.ProcessId}.partial" : null;
-        return new ExportTarget(path, partial, ExportFile.Create(partial ?? path, overwrite || partial is not null));
+        bool isLink = found.LinkTarget is not null;
+        bool exists = isLink || found.Exists;
+        bool holdsData = (isLink ? found.ResolveLinkTarget(returnFinalTarget: true) : found)
+            is FileInfo { Exists: true, Length: > 0 };
+        bool isReplaced = exists ? overwrite && holdsData && !isLink : !Directory.Exists(path);
+        if (!isReplaced || isResumable)
+        {
+            return new ExportTarget(path, null, ExportFile.Create(path, overwrite || (exists && !holdsData)));
+        }
+
+        string partial = $"{path}.{Environment.ProcessId}.partial";
+        FileStream file = ExportFile.Create(partial, overwrite: true);
+        if (exists)
+        {
+            ThisSystem.Files.NarrowModeTo(partial, path);
+        }
+
+        return new ExportTarget(path, partial, file);
     }
 
     public async Task CompleteAsync()

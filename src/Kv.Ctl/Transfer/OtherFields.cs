@@ -15,6 +15,7 @@ internal sealed partial class OtherFields(RowFields fields)
     private bool _hasChange;
     private bool _isOfEtcd;
     private bool _hasSession;
+    private bool _hasFlags;
 
     /// <summary>Whether it is a row of etcd or of Consul's HTTP API, which omit an empty value.</summary>
     public bool IsOfKnownStore => _hasCreation && _hasChange;
@@ -33,6 +34,7 @@ internal sealed partial class OtherFields(RowFields fields)
 
         _hasCreation |= name is "create_revision" or "CreateIndex";
         _hasChange |= name is "mod_revision" or "ModifyIndex";
+        _hasFlags |= name == "flags" && ulong.TryParse(text, out _);
         _isOfEtcd |= name == "mod_revision";
         if (text?.Trim() is not (null or "" or "0" or "-1" or "false"))
         {
@@ -54,10 +56,10 @@ internal sealed partial class OtherFields(RowFields fields)
     [GeneratedRegex("Ttl|TTL|Lease|(?i:expir|(?<![a-z])(ttl|lease)|ttl$|^(exp|exptime|time_?to_?live)$)")]
     private static partial Regex ExpiryName();
 
-    /// <summary>Both stores write the value in base64, and etcd also the key.</summary>
+    /// <summary>Both stores write the value in base64, and etcd also the key. Consul's export has flags.</summary>
     private StringWithEncoding StringOf(string field, string text, string? encoding) => new(text, encoding)
     {
-        IsBase64InDump = encoding is null && IsOfKnownStore
+        IsBase64InDump = encoding is null && (IsOfKnownStore || _hasFlags)
             && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field))),
     };
 }

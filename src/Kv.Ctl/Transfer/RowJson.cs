@@ -204,15 +204,11 @@ internal static class RowJson
             return $"\"{DeleteName}\" needs \"{ConditionJson.Name}\", and no \"value\"";
         }
 
-        if (hasFlags)
+        // 'consul kv export' alone has flags.
+        bool isOfConsul = hasFlags && valueEncoding is null;
+        row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding) { IsBase64InDump = isOfConsul })
         {
-            // 'consul kv export' alone has them, and its values are base64.
-            keyEncoding ??= ByteText.TextEncoding;
-            valueEncoding ??= ByteText.Base64Encoding;
-        }
-
-        row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding))
-        {
+            Source = isOfConsul ? RowSource.Consul : RowSource.Unknown,
             Sequence = sequence,
             IsAbsent = value is null,
             Condition = condition,

@@ -103,14 +103,15 @@ internal sealed class RowReader : IDisposable
     /// <summary>Reads to the end, and fails when the text is corrupt or truncated, or its rows are ambiguous.</summary>
     public async ValueTask CheckWholeAsync(CancellationToken cancellationToken)
     {
-        // CSV with only two columns has no row that stops an import.
+        // In CSV with only two columns, only the cutter stops an import.
         bool parses = _records.Cutter is not LineCutter && _columns is not { UnknownName: null };
         while (await ReadRecordAsync(cancellationToken) is { } record)
         {
             if (!Utf8.IsValid(record.Bytes.Span))
             {
                 throw CtlException.Failure(
-                    string.Create(CultureInfo.InvariantCulture, $"{_name}:{record.Line}: {RowJson.NotUtf8}"));
+                    string.Create(CultureInfo.InvariantCulture, $"{_name}:{record.Line}: {RowJson.NotUtf8}")
+                        + "; save the file as UTF-8");
             }
 
             if (parses)
@@ -189,16 +190,18 @@ internal sealed class RowReader : IDisposable
 
     private InputRow Decide(InputRecord record, RowText text)
     {
-        if ((text.Source, _records.Cutter) is (RowSource.Etcd, EtcdCutter) or (RowSource.Consul, JsonCutter))
+        // Consul's dumps have no envelope, so an array of decoded rows looks the same.
+        if ((text.Source, _records.Cutter, _options.Notation) is (RowSource.Etcd, EtcdCutter, _)
+            or (RowSource.Consul, JsonCutter, not Notation.Text))
         {
             text = text.InDump();
         }
         else if ((text.Key.IsBase64InDump || text.Value.IsBase64InDump) && _options.Notation != Notation.Text)
         {
             throw CtlException.Failure(
-                $"{_name}:{record.Line}: the row was taken out of a dump of etcd or Consul, and may be in base64 or "
-                    + "decoded, so the import stops before it; import the dump as it was written, or add --notation "
-                    + "text if the strings are decoded");
+                $"{_name}:{record.Line}: the row seems to come from a dump of etcd or Consul, and may be in base64, so "
+                    + "the import stops before it; import the dump as it was written and without --key-field, or add "
+                    + "--notation text if the strings are literal");
         }
 
         if (_notation == Notation.Unknown && text.IsAmbiguous)
@@ -325,7 +328,7 @@ internal sealed class RowReader : IDisposable
                 $"{_name} has no format that import reads: lines of JSON such as "
                     + """{"key":"k","value":"v"}, an array of them, or CSV whose header names the columns """
                     + $"'{fields.Key}' and '{fields.Value}', once each; it begins with '{Shorten(head)}'. "
-                    + "--key-field and --value-field name other columns");
+                    + "Add such a header, or name its columns with --key-field and --value-field");
         }
     }
 

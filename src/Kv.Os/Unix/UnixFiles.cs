@@ -97,6 +97,9 @@ internal abstract class UnixFiles : FileCalls
         UnixCreateMode = Private,
     });
 
+    public override void NarrowModeTo(string path, string modelPath) =>
+        TryClose(() => File.SetUnixFileMode(path, File.GetUnixFileMode(path) & File.GetUnixFileMode(modelPath)));
+
     public override FileStream OpenClosed(string path, FileStreamOptions options)
     {
         options.UnixCreateMode = (UnixFileMode)FilePermissions;

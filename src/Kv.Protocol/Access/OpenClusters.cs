@@ -20,6 +20,7 @@ public static class OpenClusters
         Explain(store, "this mode would turn access control off", "keep the mode on");
 
     private static string Explain(string store, string cause, string other) =>
-        $"{store} listens beyond loopback and {cause}, so anyone could read and change all keys: {other}; or set "
-            + "tls.clients=certificate; or set access.allowOpen=true if you want an open cluster";
+        $"{store} listens beyond loopback and {cause}, so anyone could read and change all keys. With TLS "
+            + $"(tls.certificate), {other}, or set tls.clients=certificate. If you want an open cluster, set "
+            + "access.allowOpen=true";
 }

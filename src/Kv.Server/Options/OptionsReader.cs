@@ -165,7 +165,9 @@ internal static partial class OptionsReader
         catch (FormatException e)
         {
             throw new StartException(
-                ExitCode.Configuration, $"{said} cannot be {string.Join(",", values)}: allowed is {e.Message}");
+                ExitCode.Configuration,
+                $"{said} cannot be {(string.Join(",", values) is { Length: > 0 } text ? text : "empty")}: "
+                    + $"allowed is {e.Message}");
         }
     }
 

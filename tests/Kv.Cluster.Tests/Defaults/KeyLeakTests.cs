@@ -101,6 +101,7 @@ public sealed class KeyLeakTests
             await KvctlAsync("", "put", "key", "value");
             await KvctlAsync("", "export", "new");
             await KvctlAsync("echo old >old; chmod 644 old", "export", "old", "--overwrite");
+            await KvctlAsync("echo old >own; chmod 600 own", "export", "own", "--overwrite");
             await KvctlAsync("", "watch", "--once", "--cursor-file", "cursor");
         }
         finally
@@ -111,6 +112,7 @@ public sealed class KeyLeakTests
 
         string[] data = Directory.GetFileSystemEntries(folder["data"], "*", SearchOption.AllDirectories);
         Assert.NotEmpty(data);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(folder["own"]));
         Assert.DoesNotContain(
             [.. data, folder["new"], folder["old"], folder["cursor"]],
             static (string path) => (File.GetUnixFileMode(path) & Others) != UnixFileMode.None);

@@ -133,6 +133,18 @@ public sealed class ExportTests : IDisposable
     }
 
     [Fact]
+    public async Task Export_ToStandardOutputByName_HasOnlyRows_AndAnEmptyFileNeedsNoOverwrite()
+    {
+        const string Row = """{"key":"a","value":"1"}""" + "\n";
+        _ctl.Data["a"] = "1"u8.ToArray();
+        await System.IO.File.WriteAllTextAsync(File, "", TestContext.Current.CancellationToken);
+
+        Assert.Equal(Row, (await _ctl.RunAsync("export", "/dev/stdout")).Output);
+        Assert.Equal(0, (await _ctl.RunAsync("export", File)).ExitCode);
+        Assert.Equal(Row, await System.IO.File.ReadAllTextAsync(File, TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
     public async Task Export_ResumedBehindAForeignLine_IsRefusedByName()
     {
         await System.IO.File.WriteAllTextAsync(File, "precious\nto", TestContext.Current.CancellationToken);

@@ -44,6 +44,7 @@ public sealed class ImportGuessTests : IDisposable
     [Theory]
     [InlineData($"[{Colour}]")]
     [InlineData($"{Colour}\n")]
+    [InlineData("""[{"key":"YS9j","flags":0,"value":"cmVk"}]""")]
     [InlineData("key,value,create_revision,mod_revision\nYS9j,cmVk,4,9\n")]
     public async Task RowsTakenOutOfADump_AreNotDecodedOnAGuess(string rows)
     {
@@ -52,6 +53,28 @@ public sealed class ImportGuessTests : IDisposable
 
         Assert.Equal(0, (await ImportAsync(rows, "--key-field", "key", "--notation", "text")).ExitCode);
         Assert.Equal(["YS9j=cmVk"], Rows());
+    }
+
+    [Fact]
+    public async Task LinesOfConsul_AreNotDecodedOnAGuess()
+    {
+        const string Row = """{"key":"env","flags":0,"value":"prod"}""";
+        (await ImportAsync(Row)).FailedWith(1, "--notation text");
+
+        await ImportAsync(Row, "--notation", "text");
+
+        Assert.Equal(["env=prod"], Rows());
+    }
+
+    [Theory]
+    [InlineData("key\tvalue\na\t1\nb\t\\N\n", ":3: a backslash")]
+    [InlineData("key|value\na|line 1\nline 2\nb|2\n", ":3: a line has no delimiter")]
+    [InlineData(" key | value\n-----+------\n a   | 1\n", ":2: a line of dashes")]
+    [InlineData("key,value\n---,-----\na,1\n", ":2: a line of dashes")]
+    public async Task TextFormatOfADatabase_IsRejectedBeforeAnyWrite(string dump, string cause)
+    {
+        (await ImportAsync(dump)).FailedWith(1, cause, "psql --csv");
+        Assert.Empty(Rows());
     }
 
     [Fact]
@@ -86,6 +109,7 @@ public sealed class ImportGuessTests : IDisposable
 
     [Theory]
     [InlineData($$"""{{Header}},"kvs":[{{Colour}}""", "truncated")]
+    [InlineData($$"""{{Header}},"kvs":[{{Colour}}],"more":true,"count":200}""", "without --limit")]
     [InlineData($$"""{{Header}},"kvs":[{{Colour}}]} Error: deadline exceeded""", "other text follows")]
     public async Task IncompleteOutputOfEtcdctl_IsRejectedBeforeAnyWrite(string dump, string cause)
     {
