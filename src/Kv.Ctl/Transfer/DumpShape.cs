@@ -29,7 +29,8 @@ internal struct DumpShape
         (true, true) when !_hasDelimiter =>
             $"a line has no delimiter, and may belong to the value above it; remove it, or {WriteCsv}",
         (_, true) when _hasEscape =>
-            $"a backslash may be a database's escape; {WriteCsv}, or give --quotes none if backslashes are data",
+            $"a backslash may be a database's escape; {WriteCsv}. If backslashes are data, give --quotes csv for a "
+                + "spreadsheet's file, or --quotes none if quotes are data too",
         _ => null,
     };
 }

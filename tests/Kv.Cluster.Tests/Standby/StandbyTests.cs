@@ -1,6 +1,9 @@
 using System.Diagnostics;
+using System.Text;
 using Kv.Client;
+using Kv.Ctl.Transfer;
 using Kv.Os;
+using Kv.Recovery.Data;
 using Kv.Recovery.Standby;
 
 namespace Kv.Cluster.Tests.Standby;
@@ -172,7 +175,16 @@ public sealed class StandbyTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
         string fixture = $"{Programs.RepositoryRoot}/tests/Kv.Cluster.Tests/Fixtures/standby-format-1.jsonl";
-        (await KvctlProcess.RunAsync(cluster.Seeds, "import", fixture, "--notation", "kvctl")).Succeeded();
+
+        // Import rejects the standby's records, whose keys are reserved.
+        await using (var writer = new KvClient(new KvClientOptions { Seeds = cluster.Seeds, IsRestore = true }))
+        {
+            foreach (string line in await File.ReadAllLinesAsync(fixture))
+            {
+                Assert.True(RowJson.TryParse(Encoding.UTF8.GetBytes(line), out KeyValueRow row, out _), line);
+                await writer.PutAsync(row.Key, row.Value);
+            }
+        }
 
         (await KvctlProcess.RunAsync(cluster.Seeds, "standby", "promote", "--yes")).Succeeded();
 

@@ -2,6 +2,7 @@
 
 import time
 import weakref
+from contextlib import suppress
 
 import grpc
 
@@ -32,8 +33,9 @@ class Channels:
 
     def close(self) -> None:
         self._is_closed = True
-        with process.calling_grpc():
-            while self._in_use:
+        # The last channel can be collected at any moment, so only the pop shows whether one is left.
+        with process.calling_grpc(), suppress(KeyError):
+            while True:
                 self._in_use.pop().close()
 
     def open(self, more_options: list[tuple[str, int]]) -> grpc.Channel:
