@@ -161,8 +161,10 @@ public sealed class ScheduledBackupTests
             test ! -e b/.prune-is-due
             restic snapshots --json --tag kvstore | grep -c '"parent"'
             kvctl backup download d -o plain | grep -o 'kv-.*-diff' | tr -d 0-9
-            kvctl backup rotate b --if-older-than 1h | grep -o 'has recorded a backup'
-            kvctl backup rotate b --if-older-than 1ms 2>/dev/null | grep done
+            (unset RESTIC_REPOSITORY; kvctl backup rotate b --if-older-than 1h) | grep -o 'has recorded a backup'
+            if kvctl backup rotate b --if-older-than 1ms >out 2>log; then exit 1; fi
+            grep done out
+            grep -q 'only on this machine' log
             kvctl delete-range --all --yes >/dev/null
             point b 2>&1 | grep -o 'nothing is uploaded'
             """);

@@ -72,19 +72,22 @@ public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task PolicyFile_WithAnEmptyPrefix_WarnsWhenTheGrantIsNew()
+    public async Task PolicyFile_WithAnEmptyPrefix_IsAcceptedOnlyIfTheRoleHasThatGrant()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
         string file = _folder["policy.json"];
-        await File.WriteAllTextAsync(
-            file, """{"roles": {"app": {"grants": [{"right": "write", "prefix": ""}]}}, "users": {}}""",
-            TestContext.Current.CancellationToken);
 
-        KvctlResult first = (await Kvctl.RunAsync(cluster.Seeds, "access", "apply", file)).Succeeded();
-        KvctlResult second = (await Kvctl.RunAsync(cluster.Seeds, "access", "apply", file)).Succeeded();
+        (await ApplyAsync("\"prefix\": \"\"")).FailedWith(2, "would give role app the right write on all keys");
+        (await ApplyAsync("\"all\": true")).Succeeded();
+        (await ApplyAsync("\"prefix\": \"\"")).Succeeded();
 
-        Assert.Contains("role app gets write on all keys", first.Error);
-        Assert.DoesNotContain("all keys", second.Error);
+        async Task<KvctlResult> ApplyAsync(string keys)
+        {
+            await File.WriteAllTextAsync(
+                file, $$$"""{"roles": {"app": {"grants": [{"right": "write", {{{keys}}} }]}}, "users": {} }""",
+                TestContext.Current.CancellationToken);
+            return await Kvctl.RunAsync(cluster.Seeds, "access", "apply", file);
+        }
     }
 
     [Fact]
