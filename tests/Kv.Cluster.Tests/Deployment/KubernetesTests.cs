@@ -73,20 +73,22 @@ public sealed partial class KubernetesTests : IAsyncLifetime
     public async Task Manifests_ApplyOverThoseOfTheLastRelease()
     {
         string old = await Tools.RunAsync("git", "show", "025ddb8:config/kubernetes/kvstore.yaml");
-        V1Job job = KubernetesYaml.LoadAllFromString(old).OfType<V1Job>().Single();
+        string founders = string.Join(',', Pods[..3].Select(static pod => $"{pod}:7401"));
+        // The cluster is closed before the upgrade, as the changelog asks.
         await RunAndSettleAsync($"""
             {Install.Replace(Apply, "")}
             kubectl apply -f - <<'END'
             {old}
             END
-            eventually {Kubelet.CommandOf(job.Spec.Template.Spec.Containers.Single(), 4)} &>job.log &
+            export KVCTL_TOKEN_FILE=root.token KVCTL_CA=certs/ca.crt KVCTL_SEEDS={Pods[0]}:7400
+            eventually kvctl cluster init --founders {founders} --admin root &>init.log &
             """);
         await StartLoadAsync();
 
         await RunAndSettleAsync(Apply);
 
         await CheckLoadAsync();
-        Assert.Contains("access control is not on", await _lab.RunAsync("cat kvstore-0.log"));
+        Assert.Contains("access denied", await _lab.RunAsync("env -u KVCTL_TOKEN_FILE kvctl get a || true"));
     }
 
     private static string Evict(int pod) =>

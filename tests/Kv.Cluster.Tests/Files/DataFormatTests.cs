@@ -239,7 +239,7 @@ public sealed partial class DataFormatTests : IDisposable
         await ExtractAsync("backup-format-2.tar.gz");
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
 
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest")).Succeeded();
+        await RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest", "--advance-sequences", "0");
         (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--prefix", "order/1", "--yes")).Succeeded();
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"])).Succeeded();
 

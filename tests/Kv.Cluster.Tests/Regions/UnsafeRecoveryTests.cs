@@ -114,7 +114,11 @@ public sealed class UnsafeRecoveryTests
 
         await Task.WhenAll(Enumerable.Range(2, 3).Select(store => cluster.KillAsync(store)));
         string[] recover = ["unsafe", "recover", "--failed-stores", string.Join(',', ids[2..]), "--yes"];
-        await RunAsync(string.Join(' ', recover));
+        await Wait.UntilAsync(async () =>
+        {
+            KvctlResult result = await Kvctl.RunAsync(left, recover);
+            return result.ExitCode == 1 && result.Error.Contains("a new cluster") ? null : result.Error;
+        });
 
         Assert.Contains("\"kept\"", await RunAsync($"export - {range}"));
         KvctlResult export = await Kvctl.RunAsync(left, $"export - {range} --sequences --timeout 60s".Split(' '));
