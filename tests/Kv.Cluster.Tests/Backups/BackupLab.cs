@@ -14,6 +14,13 @@ internal sealed class BackupLab(TestCluster cluster, KvClient client) : IAsyncDi
 
     public KvClient Client => client;
 
+    /// <summary>Writes what an interrupted restore leaves. Its key is reserved.</summary>
+    public static async Task LeaveMarkAsync(TestCluster target, RestoreMark mark)
+    {
+        await using var writer = new KvClient(new KvClientOptions { Seeds = target.Seeds, IsRestore = true });
+        await writer.PutAsync(RestoreMark.Key, mark.ToBytes());
+    }
+
     public string this[string name] => _folder[name];
 
     public static async Task<BackupLab> StartAsync(int regions = 2, params string[] arguments)

@@ -82,8 +82,8 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         TimeSpan? left = (await found.GetWithRevisionAsync("ends", null, Token))!.Value.TimeToLive;
         Assert.InRange(left!.Value, TimeSpan.FromMinutes(50), TimeSpan.FromHours(1));
         Assert.Null(await found.GetAsync("gone", null, Token));
-        Assert.Equal(41, await found.GetSequenceAsync("stays", Token));
-        Assert.Equal(7, (await found.NextSequenceAsync("numbers", 1, Token)).Start);
+        Assert.Equal(1_000_041, await found.GetSequenceAsync("stays", Token));
+        Assert.Equal(1_000_007, (await found.NextSequenceAsync("numbers", 1, Token)).Start);
         Assert.Null(await found.TryLockAsync("lock", KvLockOptions.Default, Token));
         KvctlResult settings = await Kvctl.RunAsync(other.Seeds, "config", "show", "-o", "json");
         Assert.Contains("\"17\"", settings.Output, StringComparison.Ordinal);
@@ -113,7 +113,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
 
         // As a restore of another backup leaves it when it is killed.
         var other = new RestoreMark { Backup = Guid.NewGuid(), Revision = 1, Written = [0] };
-        await client.PutAsync(RestoreMark.Key, other.ToBytes(), Token);
+        await BackupLab.LeaveMarkAsync(cluster, other);
         (await Kvctl.RunAsync(cluster.Seeds, "restore", folder)).FailedWith(1, "another backup", $"{other.Backup}");
         (await Kvctl.RunAsync(cluster.Seeds, "backup", folder + "2")).FailedWith(1, "only a part", $"{other.Backup}");
         KvctlResult status = (await Kvctl.RunAsync(cluster.Seeds, "cluster", "status", "-o", "json")).Succeeded();

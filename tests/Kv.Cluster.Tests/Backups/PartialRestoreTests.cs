@@ -95,7 +95,7 @@ public sealed class PartialRestoreTests
         Assert.Equal("a/0=new a/2=old a/3=new b/1=old c=new", await lab.ScanAsync(""));
         await lab.JsonAsync([.. restore, "--replace", "--yes"]);
         Assert.Equal("a/0=new a/2=old b/1=old c=new", await lab.ScanAsync(""));
-        await lab.JsonAsync("restore", lab["b"], "--start", "b/2", "--end", "text:", "--replace", "--yes");
+        await lab.JsonAsync("restore", lab["b"], "--start", "b/2", "--replace", "--yes");
         Assert.Equal("a/0=new a/2=old b/1=old b/2=old c=old", await lab.ScanAsync(""));
 
         (await lab.RunAsync("restore", lab["b"], "--start", "", "--replace", "--yes")).FailedWith(2, "is empty");

@@ -64,7 +64,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
         await using BackupLab other = await BackupLab.StartAsync();
         KvctlResult checkedOnly = await other.RunAsync("restore", lab["b"], "--at", "latest", "--dry-run");
-        Assert.Contains("1 sequence: numbers that were allocated", checkedOnly.Error, StringComparison.Ordinal);
+        Assert.Contains("1 sequence; each advances by 1000000", checkedOnly.Error, StringComparison.Ordinal);
         KvctlResult restored = await other.RunAsync("restore", lab["b"], "--at", "latest", "--advance-sequences", "70");
         Assert.DoesNotContain("warning", restored.Succeeded().Error, StringComparison.Ordinal);
         Assert.Equal(await lab.ScanAsync("k"), await other.ScanAsync("k"));
@@ -82,7 +82,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         await lab.JsonAsync("backup", lab["link/differential"], "--base", lab["full"]);
         await using BackupLab other = await BackupLab.StartAsync();
         RestoreMark left = RestoreMark.New(BackupLab.Open(lab["link/differential"]).Manifest, revision: 1 << 20);
-        await other.Client.PutAsync(RestoreMark.Key, left.AdvancedBy(70).ToBytes(), Token);
+        await BackupLab.LeaveMarkAsync(other.Cluster, left.AdvancedBy(70));
 
         KvctlResult resumed = await other.RunAsync("restore", lab["deep/er/differential"]);
 
@@ -100,7 +100,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         await using BackupLab other = await BackupLab.StartAsync();
         RestoreMark left = RestoreMark.New(BackupLab.Open(lab["full"]).Manifest, revision: 1 << 20);
         Array.Fill(left.Written, byte.MaxValue);
-        await other.Client.PutAsync(RestoreMark.Key, left.ToBytes(), Token);
+        await BackupLab.LeaveMarkAsync(other.Cluster, left);
         await other.Client.PutAsync("apple", "green", Token);
 
         (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key apple has another value", "same command");

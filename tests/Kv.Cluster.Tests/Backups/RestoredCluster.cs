@@ -30,7 +30,7 @@ internal static class RestoredCluster
             found);
         foreach (KvViewRow row in rows.Where(static row => row.Sequence is not null))
         {
-            Assert.Equal(row.Sequence, await client.GetSequenceAsync(row.Key, Token));
+            Assert.Equal(row.Sequence + 1_000_000, await client.GetSequenceAsync(row.Key, Token));
         }
     }
 

@@ -80,8 +80,9 @@ public sealed class RoundTripTests
         Assert.InRange(taken.GetProperty("regions_read").GetInt32(), Keys().Count(), Regions - 1);
         string[][] ways =
         [
-            ["restore", lab["full"]], ["restore", lab["differential"]], ["restore", lab["differential"], "--missing"],
-            ["import", lab["rows.jsonl"]],
+            ["restore", lab["full"], "--advance-sequences=0"],
+            ["restore", lab["differential"], "--advance-sequences=0"],
+            ["restore", lab["differential"], "--missing"], ["import", lab["rows.jsonl"]],
         ];
         foreach (string[] way in ways)
         {

@@ -138,7 +138,7 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
         Apply(""","start":"a"<,"end":$>""").Is(Rejected, Rejected, "granted a m z", "granted a"),
         Apply(""","all":true<,"prefix":$>""").Is(Rejected, Rejected, "granted a m z", Rejected),
         Command("queue remove q <$>").On(Queue).Is(Rejected, None, Rejected, M),
-        Command("queue remove <$> --all").On(Queue).Is(Rejected, None, Rejected, Nothing),
+        Command("queue remove <$> --all --yes").On(Queue).Is(Rejected, None, Rejected, Nothing),
         Command("queue cancel q <$>").On(Queue).Is(Rejected, None, Rejected, Rejected),
         Command("quota remove <$>").On(Quotas).Is(Rejected, None, Rejected, M),
         Command("backup prune <$> --keep 1").On(Scheduled).Is(Rejected, None, Rejected, None),

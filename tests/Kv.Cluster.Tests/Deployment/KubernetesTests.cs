@@ -1,4 +1,3 @@
-using k8s;
 using k8s.Models;
 using Kv.Cluster.Tests.Monitoring;
 using Kv.Cluster.Tests.Packages;

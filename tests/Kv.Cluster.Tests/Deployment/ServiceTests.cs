@@ -72,15 +72,15 @@ public sealed class ServiceTests : IAsyncLifetime
         RangeDelete_IsLoggedWithBoundsThatKvctlReads(new string('a', 8192), "0x" + new string('f', 2 * 8193));
 
     [Fact]
-    public async Task OptionsWithoutEffect_AndOpenRanges_GetWarnings()
+    public async Task OptionsWithoutEffect_GetWarnings()
     {
+        (await RunAsync("user add ann --certificate ann --ttl 1d")).FailedWith(2, "--ttl is for a token");
+        (await RunAsync("user add ann --certificate ann")).Succeeded();
         foreach ((string command, string warning) in ((string, string)[])
         [
-            ("user add ann --certificate ann --ttl 1d", "--ttl has no effect"),
             ("user grant ann", "nothing was granted"),
             ("user limit ann", "no limit was changed"),
             ("user limit ann --watches 1", "until the access mode is on"),
-            ("role grant r write --start p", "on all keys from 'p'"),
             ("role grant r view --all", "--all has no effect"),
             ("role audit r on", "no request is logged"),
             ("access explain ann view k", "the keys have no effect"),

@@ -13,7 +13,7 @@ from ._cluster import Site, open_sites
 from ._conflicts import Conflicts
 from ._connection import Connection
 from ._credentials import Tls
-from ._errors import InvalidRequestError, ResultDroppedError
+from ._errors import ResultDroppedError
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import Scan, read_many, read_page
