@@ -78,6 +78,8 @@ missing_packages() {
     /usr/bin/python3 -c 'import aiohttp, gevent, gunicorn' 2>/dev/null ||
       printf '%s\n' python3-{aiohttp,gevent,gunicorn}
     command -v ssh-keygen >/dev/null 2>&1 || echo openssh-client
+    command -v mkfs.xfs >/dev/null 2>&1 || echo xfsprogs
+    command -v mkfs.btrfs >/dev/null 2>&1 || echo btrfs-progs
     command -v haproxy >/dev/null 2>&1 || echo haproxy
     [ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || printf '%s\n' nginx-light libnginx-mod-stream
     command -v socat >/dev/null 2>&1 || echo socat

@@ -43,6 +43,22 @@ public abstract class FileCalls
 
     public abstract SystemError? SyncDirectory(SafeFileHandle directory);
 
+    /// <summary>
+    /// Makes the space of deleted files free at once, where that is possible. btrfs otherwise waits for its next
+    /// commit.
+    /// </summary>
+    public virtual void FreeDeletedSpace(string directory)
+    {
+    }
+
+    /// <summary>
+    /// Lets the directory's new files be overwritten in place, where that is a choice. btrfs otherwise writes a copy,
+    /// and keeps each old extent until all of it is overwritten.
+    /// </summary>
+    public virtual void OverwriteInPlace(string directory)
+    {
+    }
+
     public abstract SystemError? GetLength(SafeFileHandle file, out long length);
 
     public abstract SystemError? SetLength(SafeFileHandle file, long length);

@@ -73,6 +73,21 @@ public sealed class DiskReserveTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Reserve_HasRandomBytes_AndReplacesOneWithoutAny()
+    {
+        using (FileStream hollow = File.Create(Path))
+        {
+            hollow.SetLength(Bytes);
+        }
+
+        DiskReserve reserve = New();
+        reserve.GiveBackIfTight();
+        reserve.RunOnce();
+
+        Assert.Equal(Bytes / 4_096, File.ReadAllBytes(Path).Chunk(4_096).DistinctBy(Convert.ToHexString).Count());
+    }
+
     /// <summary>A failed allocation would be the end of the log's file (Sync law).</summary>
     [Fact]
     public void SegmentWithoutSpace_TakesTheReserveFirst()

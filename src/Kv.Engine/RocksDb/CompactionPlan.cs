@@ -1,6 +1,8 @@
 // Owns every decision to compact beyond RocksDB's own. Pure.
 // Invariant: no compaction starts without the free space for what it writes, since one that fills the disk stops the
 // store. Work that only gains speed needs several times as much, and all such work of one plan shares the free space.
+using Kv.Base;
+
 namespace Kv.Engine.RocksDb;
 
 /// <param name="Level0">Level 0 of data is compacted early, for readers or because a large store rests.</param>
@@ -50,11 +52,57 @@ internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool Skipp
     /// Whether a range may be compacted now. That is how a full store gets space back, so it needs no margin. RocksDB
     /// compacts a large range in parts, and frees each part before it begins the next.
     /// </summary>
-    /// <param name="liveBytes">What stays of the tables that overlap the range.</param>
-    /// <param name="partBytes">The size of such a part.</param>
+    /// <param name="tables">Those of the range's family.</param>
+    /// <param name="range">Its dead bytes are not written again.</param>
+    /// <param name="others">The other deleted ranges that wait. Their dead bytes are not written either.</param>
+    /// <param name="partBytes">The size of such a part, unless one table overlaps more below it.</param>
     /// <param name="freeBytes">Of the disk.</param>
-    public static bool HasRoomForRange(long liveBytes, long partBytes, long freeBytes) =>
-        Math.Min(liveBytes, partBytes) < freeBytes;
+    public static bool HasRoomForRange(
+        IEnumerable<LiveTable> tables, DeadRange range, IEnumerable<DeadRange> others, long partBytes, long freeBytes)
+    {
+        // Each input brings all tables that it overlaps in the next level, also beside the range.
+        (byte[] first, byte[] last) = (range.Start, range.End);
+        List<LiveTable> inputs = [];
+        foreach (IGrouping<int, LiveTable> level in tables.GroupBy(static table => table.Level).OrderBy(one => one.Key))
+        {
+            LiveTable[] found = [.. level.Where(table => Overlaps(table, first, last))];
+            first = found.Select(static table => table.FirstKey).Append(first).Min(KeyOrder.Instance)!;
+            last = found.Select(static table => table.LastKey).Append(last).Max(KeyOrder.Instance)!;
+            inputs.AddRange(found);
+        }
+
+        long widestBytes = inputs.Select(top => BytesBelow(top, inputs)).DefaultIfEmpty().Max();
+        long deadBytes = Math.Max(range.Bytes, DeadBytesOf(others.Append(range), first, last));
+        long liveBytes = inputs.Sum(static table => table.Bytes) - deadBytes;
+        return Math.Min(liveBytes, Math.Max(partBytes, widestBytes)) < freeBytes;
+    }
+
+    /// <summary>Of the ranges between the keys. One that overlaps an earlier one is left out.</summary>
+    private static long DeadBytesOf(IEnumerable<DeadRange> ranges, byte[] first, byte[] last)
+    {
+        long bytes = 0;
+        byte[] end = first;
+        foreach (DeadRange range in ranges.OrderBy(static one => one.Start, KeyOrder.Instance))
+        {
+            if (range.Start.SequenceCompareTo(end) >= 0 && range.End.SequenceCompareTo(last) <= 0)
+            {
+                (bytes, end) = (bytes + range.Bytes, range.End);
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>What a table overlaps in the next level that has any of these tables.</summary>
+    private static long BytesBelow(LiveTable top, List<LiveTable> tables)
+    {
+        int? next = tables.Where(table => table.Level > top.Level).Min(static table => (int?)table.Level);
+        return tables.Where(table => table.Level == next && Overlaps(table, top.FirstKey, top.LastKey))
+            .Sum(static table => table.Bytes);
+    }
+
+    private static bool Overlaps(LiveTable table, byte[] first, byte[] last) =>
+        table.FirstKey.SequenceCompareTo(last) <= 0 && table.LastKey.SequenceCompareTo(first) >= 0;
 
     private static bool TryTake(ref long room, long bytes)
     {

@@ -188,6 +188,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetWalBytesPerSync(database, 512 << 10);
         Native.OptionsSetBytesPerSync(database, 1 << 20);
 
+        // RocksDB would allocate more than it writes, and btrfs frees an extent only as a whole.
+        Native.OptionsSetPreallocates(database, 0);
+
         Native.OptionsSetDbWriteBufferSize(database, (nuint)options.WriteBuffersBytesMax);
         Native.OptionsSetMaxOpenFiles(
             database, options.OpenFilesMax > 0 ? options.OpenFilesMax : MachineLimits.OpenTables);

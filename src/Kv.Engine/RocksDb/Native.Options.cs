@@ -51,6 +51,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_verify_sst_unique_id_in_manifest")]
     internal static partial void OptionsSetVerifyTableIds(nint options, byte value);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_allow_fallocate")]
+    internal static partial void OptionsSetPreallocates(nint options, byte value);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_open_files_async")]
     internal static partial void OptionsSetOpenFilesLater(nint options, byte value);
 

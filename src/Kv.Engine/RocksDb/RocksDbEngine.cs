@@ -64,7 +64,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         Options = database.Options;
         State = database.State;
         _drop = new TableDrop(CheckWrite);
-        _reclaimer = new SpaceReclaimer(database, options);
+        _reclaimer = new SpaceReclaimer(database, options, () => WalkUnflushed([0], [0xff]));
         _backlog = new BacklogMeter(options);
         Tuner = new LevelTuner(database, options, _reclaimer, _backlog, () => Volatile.Read(ref _failure) is not null);
     }

@@ -18,13 +18,15 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private readonly ulong _bytesMin;
     private readonly long _partBytes;
     private readonly Func<long> _freeBytes;
+    private readonly Func<IEngineIterator> _walkUnflushed;
     private readonly List<DeletedRange> _withoutRoom = [];
     private readonly Queue<DeletedRange> _waiting = new();
     private readonly Thread _thread;
     private bool _closed;
 
-    public SpaceReclaimer(DatabaseHandle database, RocksDbEngineOptions options)
+    public SpaceReclaimer(DatabaseHandle database, RocksDbEngineOptions options, Func<IEngineIterator> walkUnflushed)
     {
+        _walkUnflushed = walkUnflushed;
         _maintenance = options.Maintenance;
         _database = database;
         _bytesMin = (ulong)options.ReclaimBytesMin;
@@ -113,11 +115,12 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
         {
             using DatabaseHandle.Use use = _database.Enter();
             ulong tableBytes = TableBytes(use, range.Family, range.Start, range.End);
+            long deadBytes = Math.Min(range.DeadBytes ?? long.MaxValue, (long)tableBytes);
             if (range.DeadBytes is null && tableBytes + BlobBytes(range) < _bytesMin)
             {
                 _database.State.DeletedIn(range.Family).Add(new DeadRange(range.Start, range.End, (long)tableBytes));
             }
-            else if (HasRoom(use, range, range.DeadBytes ?? (long)tableBytes))
+            else if (HasRoom(use, range, deadBytes))
             {
                 Compact(use, range);
             }
@@ -125,7 +128,7 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             {
                 lock (_waiting)
                 {
-                    _withoutRoom.Add(range);
+                    _withoutRoom.Add(range with { DeadBytes = deadBytes });
                 }
             }
         }
@@ -138,11 +141,33 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private bool HasRoom(DatabaseHandle.Use use, DeletedRange range, long deadBytes)
     {
         string family = use.Database.NameOf(range.Family);
-        long bytes = LiveTables.Where(use.Pointer, static _ => true)
-            .Where(table => table.FamilyName == family
-                && table.FirstKey.SequenceCompareTo(range.End) < 0 && table.LastKey.SequenceCompareTo(range.Start) >= 0)
-            .Sum(static table => table.Bytes);
-        return CompactionPlan.HasRoomForRange(bytes - deadBytes, _partBytes, _freeBytes());
+        List<LiveTable> tables =
+            [.. LiveTables.Where(use.Pointer, static _ => true).Where(table => table.FamilyName == family)];
+
+        // The compaction begins with a flush, whose table may overlap all others.
+        using (IEngineIterator rows = _walkUnflushed())
+        {
+            rows.SeekToFirst();
+            if (rows.Valid && range.Family == ColumnFamily.Data)
+            {
+                byte[] first = rows.Key.ToArray();
+                rows.SeekToLast();
+                tables.Add(new(family, "memtable", Level: 0, Bytes: 0, first, rows.Key.ToArray(), RowCount: 1));
+            }
+        }
+
+        DeadRange[] others;
+        lock (_waiting)
+        {
+            others =
+            [
+                .. _waiting.Concat(_withoutRoom).Where(other => other.Family == range.Family)
+                    .Select(static other => new DeadRange(other.Start, other.End, other.DeadBytes ?? 0)),
+            ];
+        }
+
+        return CompactionPlan.HasRoomForRange(
+            tables, new DeadRange(range.Start, range.End, deadBytes), others, _partBytes, _freeBytes());
     }
 
     private ulong BlobBytes(DeletedRange range) =>

@@ -1,8 +1,9 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Kv.Os;
 
-internal sealed class LinuxMachine : Machine
+internal sealed partial class LinuxMachine : Machine
 {
     /// <summary>CLOCK_BOOTTIME of linux/time.h, which counts sleep. .NET's own clock stops in sleep.</summary>
     private const int BootTimeClock = 7;
@@ -19,6 +20,12 @@ internal sealed class LinuxMachine : Machine
     public override int OpenFilesMax => Libc.ReadLimit(OpenFiles);
 
     public override long Nanoseconds() => Libc.ReadClock(BootTimeClock);
+
+    /// <summary><see cref="DriveInfo"/> would count blocks in the size for transfers, which can be larger.</summary>
+    public override (long FreeBytes, long TotalBytes) SpaceOf(string directory) =>
+        Libc.Check(StatVolume(directory, out VolumeStatus volume)) is { } error
+            ? throw new IOException($"the free space of {directory} cannot be read: {error}")
+            : (volume.BytesOf(volume.AvailableBlocks), volume.BytesOf(volume.Blocks));
 
     /// <summary>
     /// The memory of the machine or, where that is less, the limit of a control group that the process is in (both
@@ -89,5 +96,17 @@ internal sealed class LinuxMachine : Machine
         {
             return null;
         }
+    }
+
+    [LibraryImport(
+        Libc.Library, EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int StatVolume(string path, out VolumeStatus status);
+
+    /// <summary>The start of struct statvfs of sys/statvfs.h.</summary>
+    [StructLayout(LayoutKind.Sequential, Size = 256)]
+    private readonly record struct VolumeStatus(
+        ulong TransferBytes, ulong BlockBytes, ulong Blocks, ulong FreeBlocks, ulong AvailableBlocks)
+    {
+        public long BytesOf(ulong blocks) => long.CreateSaturating((UInt128)blocks * BlockBytes);
     }
 }

@@ -2,8 +2,11 @@
 // left, so that what is under way can end in order and a full store can start, and is made again when there is room.
 // It is as long as the store's other files, up to its full length, because a small store needs little room.
 // Invariant: its full length always counts as taken, so that making it or growing it makes no store full.
+using System.Security.Cryptography;
 using Kv.Base;
 using Kv.Engine;
+using Kv.Os;
+using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Server.Folder;
 
@@ -12,6 +15,7 @@ internal sealed class DiskReserve : Pump
     private const string FileName = "RESERVE";
     private const int IntervalMs = 1_000;
     private const long StepBytes = 4L << 20;
+    private const int BlockBytes = 64 << 10;
 
     private readonly string _folder;
     private readonly string _path;
@@ -55,7 +59,7 @@ internal sealed class DiskReserve : Pump
     /// <summary>Before anything else writes to the folder: a store that was full needs room to start.</summary>
     public void GiveBackIfTight()
     {
-        if (IsHeld && (_freeBytes() < _tightBytes || _heldBytes > Math.Min(_bytes, 2 * WantedBytes())))
+        if (IsHeld && (_freeBytes() < _tightBytes || _heldBytes > Math.Min(_bytes, 2 * WantedBytes()) || IsHollow()))
         {
             GiveBack();
         }
@@ -68,6 +72,11 @@ internal sealed class DiskReserve : Pump
         {
             File.Delete(_path);
             Volatile.Write(ref _heldBytes, 0);
+        }
+
+        if (_freeBytes() < _tightBytes)
+        {
+            ThisSystem.Files.FreeDeletedSpace(_folder);
         }
     }
 
@@ -100,7 +109,7 @@ internal sealed class DiskReserve : Pump
             long wanted = WantedBytes();
             if (wanted > held && free + held - wanted >= _tightBytes + wanted)
             {
-                Make(wanted);
+                Grow(wanted);
             }
         }
     }
@@ -124,28 +133,57 @@ internal sealed class DiskReserve : Pump
 
     private bool IsGone(long freeBytes) => freeBytes < _tightBytes / 4;
 
-    private void Make(long bytes)
+    /// <summary>Releases before 0.8.0 wrote nothing into it, so it may hold no space.</summary>
+    private bool IsHollow()
+    {
+        Span<byte> start = stackalloc byte[16];
+        using SafeFileHandle file = File.OpenHandle(_path);
+        return !start[..RandomAccess.Read(file, start, fileOffset: 0)].ContainsAnyExcept((byte)0);
+    }
+
+    /// <summary>
+    /// Only random bytes take space on every file system, also on one that compresses or cannot allocate.
+    /// </summary>
+    private void Grow(long bytes)
+    {
+        byte[] block = new byte[BlockBytes];
+        for (long held = Volatile.Read(ref _heldBytes); held < bytes; held += BlockBytes)
+        {
+            RandomNumberGenerator.Fill(block);
+            if (!TryAppend(held, block.AsSpan(0, (int)Math.Min(BlockBytes, bytes - held)), held + BlockBytes >= bytes))
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>False = it was given back meanwhile.</summary>
+    private bool TryAppend(long held, ReadOnlySpan<byte> block, bool isLast)
     {
         lock (_lock)
         {
+            if (_heldBytes != held)
+            {
+                return false;
+            }
+
             try
             {
-                Volatile.Write(ref _heldBytes, 0);
-                using FileStream file = new(_path, new FileStreamOptions
+                using SafeFileHandle file = File.OpenHandle(_path, FileMode.OpenOrCreate, FileAccess.Write);
+                RandomAccess.Write(file, block, held);
+                if (isLast)
                 {
-                    Mode = FileMode.Create,
-                    Access = FileAccess.Write,
-                    PreallocationSize = bytes,
-                    BufferSize = 0,
-                });
-                file.SetLength(bytes);
-                Volatile.Write(ref _heldBytes, bytes);
+                    RandomAccess.FlushToDisk(file);
+                }
             }
             catch (IOException)
             {
-                File.Delete(_path);
+                GiveBack();
                 throw;
             }
+
+            Volatile.Write(ref _heldBytes, held + block.Length);
+            return true;
         }
     }
 }

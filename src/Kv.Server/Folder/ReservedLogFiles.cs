@@ -1,13 +1,19 @@
 // Owns the raft log's way to the reserve: where a new segment finds no space, the reserve goes first. All else is the
 // file system's below.
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Server.Folder;
 
 /// <summary>Files of the raft log, for whose segments the reserve of the folder is there.</summary>
 internal sealed class ReservedLogFiles(IFileSystem inner, DiskReserve reserve) : IFileSystem
 {
-    public void CreateDirectory(string path) => inner.CreateDirectory(path);
+    /// <remarks>A segment's space is allocated once, and then overwritten for as long as it is reused.</remarks>
+    public void CreateDirectory(string path)
+    {
+        inner.CreateDirectory(path);
+        ThisSystem.Files.OverwriteInPlace(path);
+    }
 
     public bool FileExists(string path) => inner.FileExists(path);
 

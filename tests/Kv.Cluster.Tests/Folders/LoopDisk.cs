@@ -1,4 +1,4 @@
-// Owns a small ext4 file system in a file, mounted for one store, and the power cuts of that disk. A cut leaves what
+// Owns a small file system in a file, mounted for one store, and the power cuts of that disk. A cut leaves what
 // had reached the disk at one moment: journal and pages that the kernel had not written yet are gone.
 using System.Globalization;
 using Kv.Cluster.Tests.Faults;
@@ -29,7 +29,7 @@ internal sealed class LoopDisk : IAsyncDisposable
         .FullName;
 
     /// <summary>Makes and mounts it. Skips the test where that may not be done.</summary>
-    public static async Task<LoopDisk> MountAsync(string images, string folder, int mebi)
+    public static async Task<LoopDisk> MountAsync(string images, string folder, int mebi, string kind = "ext4")
     {
         Assert.SkipUnless(Environment.UserName == "root", "mounting an image of a disk needs root");
         Directory.CreateDirectory(folder);
@@ -40,8 +40,8 @@ internal sealed class LoopDisk : IAsyncDisposable
             file.SetLength((long)mebi << 20);
         }
 
-        (int exitCode, string errors) = await ShortProgram.RunAsync("mkfs.ext4", "-q", "-F", disk._image);
-        Assert.SkipWhen(exitCode != 0, $"an ext4 file system cannot be made here: {errors}");
+        (int exitCode, string errors) = await ShortProgram.RunAsync($"mkfs.{kind}", "-q", disk._image);
+        Assert.SkipWhen(exitCode != 0, $"a file system of kind {kind} cannot be made here: {errors}");
         (exitCode, errors) = await disk.MountAsync();
         Assert.SkipWhen(exitCode != 0, $"an image of a disk cannot be mounted here: {errors}");
         return disk;

@@ -59,6 +59,43 @@ public sealed class CompactionPlanTests
     [InlineData(10, 11, true)]
     [InlineData(10, 10, false)]
     [InlineData(9_000, 513, true)]
-    public void Range_NeedsRoomForWhatStaysOfOnePart(long live, long free, bool hasRoom) =>
-        Assert.Equal(hasRoom, CompactionPlan.HasRoomForRange(live, partBytes: 512, free));
+    public void Range_NeedsRoomForWhatStaysOfOnePart(long live, long free, bool hasRoom) => Assert.Equal(
+        hasRoom, CompactionPlan.HasRoomForRange([Table(6, 1, 9, live + 5)], new([4], [5], 5), [], 512, free));
+
+    [Theory]
+    [InlineData(600, false)]
+    [InlineData(900, true)]
+    public void Range_BelowAWideTable_NeedsRoomForAllThatItOverlaps(long free, bool hasRoom)
+    {
+        LiveTable[] tables =
+            [Table(0, 1, 6, 1), Table(6, 1, 2, 300), Table(6, 3, 4, 300), Table(6, 5, 6, 300), Table(6, 7, 8, 300)];
+
+        Assert.Equal(hasRoom, CompactionPlan.HasRoomForRange(tables, new([3], [4], 100), [], 512, free));
+    }
+
+    [Fact]
+    public void Range_BelowSeveralLevels_NeedsRoomForOneLevelAtATime()
+    {
+        LiveTable[] tables =
+        [
+            Table(0, 1, 8, 1), Table(5, 1, 4, 50), Table(5, 5, 8, 50),
+            Table(6, 1, 2, 300), Table(6, 3, 4, 300), Table(6, 5, 6, 300), Table(6, 7, 8, 300),
+        ];
+
+        Assert.True(CompactionPlan.HasRoomForRange(tables, new([3], [4], 100), [], 512, freeBytes: 700));
+    }
+
+    [Theory]
+    [InlineData(300, false)]
+    [InlineData(302, true)]
+    public void Range_BesideOtherDeletedOnes_NeedsNoRoomForThose(long free, bool hasRoom)
+    {
+        LiveTable[] tables = [Table(0, 1, 6, 1), Table(6, 1, 2, 300), Table(6, 3, 4, 300), Table(6, 5, 6, 300)];
+        DeadRange[] others = [new([1], [3], 300), new([1], [3], 300), new([7], [9], 300)];
+
+        Assert.Equal(hasRoom, CompactionPlan.HasRoomForRange(tables, new([3], [5], 300), others, 512, free));
+    }
+
+    private static LiveTable Table(int level, byte first, byte last, long bytes) =>
+        new("data", "file", level, bytes, [first], [last], RowCount: 1);
 }
