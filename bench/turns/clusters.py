@@ -159,6 +159,9 @@ class Cluster:
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=steady | self._environment
         )
         self.ask("fill" if fills else "take")
+        if quota := self._environment.get("BENCH_QUOTA"):
+            for first_byte in range(256):
+                self.kvctl("quota", "set", f"0x{first_byte:02x}", quota)
 
     def ask(self, command: str) -> list[int]:
         """Sends a line to the load generator (DrivenLoad.cs)."""

@@ -12,6 +12,7 @@ tests:
       - { series: 'kv_disk_full{job="kvstore"}', values: 0x15 1x14 }
       - { series: 'kv_disk_crowded{job="kvstore"}', values: 1x30 }
       - { series: 'kv_regions_damaged{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_regions_lost{job="kvstore"}', values: 1x30 }
       - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="0.25"}', values: 0+90x30 }
       - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="1"}', values: 0+100x30 }
       - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="+Inf"}', values: 0+100x30 }
@@ -44,6 +45,7 @@ tests:
           - { labels: '{alertname="KvReplicationLag"}', value: 1 }
           - { labels: '{alertname="KvDiskFull"}', value: 1 }
           - { labels: '{alertname="KvCorruption"}', value: 1 }
+          - { labels: '{alertname="KvKeysLost"}', value: 1 }
           - { labels: '{alertname="KvSlowRequests"}', value: 1 }
           - { labels: '{alertname="KvErrors"}', value: 1 }
           - { labels: '{alertname="KvLeaderChanges"}', value: 1 }

@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found corrupt or stopped replicas"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvcorruption
+      - alert: KvKeysLost
+        expr: kv_regions_lost > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has regions whose keys are lost, and wait for a restore"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvkeyslost
       - alert: KvSlowRequests
         expr: histogram_quantile(0.99, sum without (operation) (rate(kv_request_duration_seconds_bucket[5m]))) > 0.5
         for: 10m

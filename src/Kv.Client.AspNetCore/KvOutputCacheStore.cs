@@ -81,7 +81,7 @@ internal sealed class KvOutputCacheStore : IOutputCacheStore
         {
             // The breaker has noticed it.
         }
-        catch (KvException cause) when (cause.GetBaseException() is KvReadOnlyException)
+        catch (KvException cause) when (OutageBreaker.RejectsOnlyWrites(cause))
         {
             // The page is served uncached, and those that are cached can still be read.
         }

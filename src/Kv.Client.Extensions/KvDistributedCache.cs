@@ -150,7 +150,7 @@ internal sealed class KvDistributedCache : IDistributedCache
                     .ConfigureAwait(false);
             }
         }
-        catch (KvReadOnlyException)
+        catch (KvException cause) when (OutageBreaker.RejectsOnlyWrites(cause))
         {
             // The entry can still be read, until it expires.
         }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Kv.Client.Admin;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -32,6 +33,12 @@ internal sealed class ClusterSurvey
     /// <summary>Who has asked the stores, for texts.</summary>
     public required string Observer { get; init; }
 
+    /// <summary>What the survey before this one has seen; null = whatever this one sees counts.</summary>
+    public Suspicions? Earlier { get; set; }
+
+    /// <summary>The stores that have responded at a seed, but not at the client address that they advertise.</summary>
+    public IReadOnlyList<StoreInfo> Misadvertised { get; private init; } = [];
+
     /// <summary>0 = no store has said.</summary>
     public ulong ClusterId { get; }
 
@@ -45,38 +52,84 @@ internal sealed class ClusterSurvey
     /// <summary>By key.</summary>
     public IReadOnlyList<SurveyedRegion> Regions => field ??= SurveyedRegion.Merge(Answers);
 
-    /// <summary>Asks the seeds, then the stores that they name.</summary>
+    /// <summary>Asks the seeds, then every store at the address that it advertises.</summary>
     public static async Task<ClusterSurvey> TakeAsync(
         string observer, IEnumerable<string> seeds, Func<string, ValueTask<UnsafeSurveyResponse>> ask)
     {
-        var answers = new List<UnsafeSurveyResponse>();
+        var answers = new List<(string Address, UnsafeSurveyResponse Answer)>();
         var failures = new Dictionary<string, string>(StringComparer.Ordinal);
-        var asked = new HashSet<string>(StringComparer.Ordinal);
         IEnumerable<string> next = seeds;
-        while (next.Where(asked.Add).ToArray() is { Length: > 0 } addresses)
+        while (next.Except(failures.Keys).ToArray() is { Length: > 0 } addresses)
         {
             (UnsafeSurveyResponse? Answer, string Failure)[] results = await Task.WhenAll(
                 addresses.Select(address => AskAsync(ask, address))).ConfigureAwait(false);
-            answers.AddRange(results.Select(static result => result.Answer).OfType<UnsafeSurveyResponse>());
-            foreach ((string address, (_, string failure)) in addresses.Zip(results))
+            foreach ((string address, (UnsafeSurveyResponse? answer, string failure)) in addresses.Zip(results))
             {
                 failures[address] = failure;
+                answers.AddRange(answer is null ? [] : [(address, answer)]);
             }
 
-            next = answers.SelectMany(static answer => answer.KnownStores)
-                .Where(store => !answers.Exists(answer => answer.Store.Id == store.Id))
+            next = answers.SelectMany(static one => one.Answer.KnownStores)
+                .Where(store => !answers.Exists(one => one.Answer.Store.Id == store.Id))
+                .Concat(answers.Select(static one => one.Answer.Store))
                 .Select(static store => store.ClientAddress);
         }
 
-        return new ClusterSurvey(answers, failures) { Observer = observer };
+        return new ClusterSurvey([.. answers.Select(static one => one.Answer)], failures)
+        {
+            Observer = observer,
+            Misadvertised =
+            [
+                .. answers.Select(static one => one.Answer.Store).Where(store => !answers.Exists(
+                    one => one.Address == store.ClientAddress && one.Answer.Store.Id == store.Id)),
+            ],
+        };
     }
+
+    /// <summary>Takes a survey, and after a pause another one if the first has seen what may be no fault.</summary>
+    /// <param name="take">Takes one survey.</param>
+    /// <param name="pause">Waits for the given time.</param>
+    /// <param name="compute">Runs work that takes long with thousands of regions.</param>
+    public static async Task<ClusterSurvey> TakeConfirmedAsync(
+        Func<Task<ClusterSurvey>> take, Func<TimeSpan, Task> pause, Func<Func<Suspicions>, Task<Suspicions>> compute)
+    {
+        ClusterSurvey survey = await take().ConfigureAwait(false);
+        Suspicions suspicions = await compute(() => new Suspicions(survey)).ConfigureAwait(false);
+        if (suspicions.AreAny)
+        {
+            await pause(Suspicions.Pause).ConfigureAwait(false);
+            survey = await take().ConfigureAwait(false);
+            survey.Earlier = suspicions;
+        }
+
+        return survey;
+    }
+
+    /// <summary>Whether keys of a range are in no region. A running store that was not asked may hold them.</summary>
+    public (byte[] Start, byte[] End)[] RangesWithoutRegion(byte[] start, byte[] end) =>
+        Regions.Count > 0 && Stores.All(store => AnswerOf(store.Id) is not null || !Runs(store.Id))
+            ? [.. UnsafeRecoveryPlan.Free(
+                start, end, Regions.Select(static one => (one.Descriptor.Start, one.Descriptor.End)))]
+            : [];
+
+    /// <summary>
+    /// The ids of the voters that keep the store from being ready, or else its own if it has another reason. A replica
+    /// that has moved away lags until its store hears of that, which is no fault.
+    /// </summary>
+    public IEnumerable<ulong> UnreadyPartsOf(UnsafeSurveyResponse answer) =>
+        answer.NotReady.Length == 0 ? []
+        : !answer.NotReady.EndsWith(NotReadyReasons.CatchingUp, StringComparison.Ordinal) ? [answer.Store.Id]
+        : Regions.SelectMany(region => region.Voters
+            .Where(peer => peer.Store.Value == answer.Store.Id && region.ReportOf(peer) is { Behind: true })
+            .Select(static peer => peer.Id.Value));
 
     /// <summary>Null = the store did not answer.</summary>
     public UnsafeSurveyResponse? AnswerOf(ulong store) => _answers.GetValueOrDefault(store);
 
     /// <summary>Whether the store answered, or another one hears it.</summary>
     public bool Runs(ulong store) => _answers.ContainsKey(store) || Answers.Any(
-        answer => !answer.SilentStores.Contains(store) && answer.KnownStores.Any(known => known.Id == store));
+        answer => !answer.SilentStores.Contains(store) && !answer.UnheardStores.Contains(store)
+            && answer.KnownStores.Any(known => known.Id == store));
 
     /// <summary>Whether <paramref name="store"/> says that it does not hear <paramref name="other"/>.</summary>
     public bool Misses(ulong store, ulong other) => AnswerOf(store)?.SilentStores.Contains(other) == true;

@@ -12,11 +12,13 @@ internal sealed class StoreFindings(ClusterSurvey survey)
     public IReadOnlyList<ulong> Running { get; } =
         [.. survey.Stores.Select(static store => store.Id).Where(survey.Runs)];
 
+    public IEnumerable<ulong> Isolated => Running.Where(IsIsolated);
+
     public IEnumerable<Finding> All() =>
-        survey.Stores.SelectMany(Of).Concat(OfLinks()).Concat(DelayFindings.Of(survey));
+        survey.Stores.SelectMany(Of).Concat(OfAddresses()).Concat(OfLinks()).Concat(DelayFindings.Of(survey));
 
     /// <summary>Whether the store runs and is linked to none of at least two others that run.</summary>
-    public bool IsIsolated(ulong store) =>
+    private bool IsIsolated(ulong store) =>
         Running.Count > 2 && Running.All(other => other == store || !survey.AreLinked(store, other));
 
     private IEnumerable<Finding> Of(StoreInfo store)
@@ -56,7 +58,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 ? Warn("bad-network", $"the links of store {id} carry heartbeats, but no appends", CheckMtu, id)
                 : Warn("bad-network", $"the links of store {id} lose packets or flap", CheckNetwork, id);
         }
-        else if (answer.NotReady.Length > 0)
+        else if (survey.UnreadyPartsOf(answer).Any(part => survey.Earlier?.WasUnready(part) != false))
         {
             yield return Warn("store-not-ready", $"store {id} is not ready: {answer.NotReady}", "", id);
         }
@@ -87,6 +89,14 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 : Warn("disk-low", $"the disk of store {id} is nearly full", "free space on it, or add a store", id);
         }
     }
+
+    /// <summary>Clients send their requests to the advertised address, whatever their seeds are.</summary>
+    private IEnumerable<Finding> OfAddresses() => survey.Stores.Intersect(survey.Misadvertised).Select(store => Warn(
+        "address-unreachable",
+        $"store {store.Id} responds at a seed, but {survey.Observer} cannot reach it at its advertised address "
+            + store.ClientAddress,
+        $"correct its advertise.client, or {CheckNetwork}: {survey.Failures[store.ClientAddress]}",
+        store.Id));
 
     private Finding Unreachable(StoreInfo store)
     {

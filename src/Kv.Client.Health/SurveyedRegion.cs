@@ -11,6 +11,12 @@ internal sealed record SurveyedRegion(RegionDescriptor Descriptor, IReadOnlyList
 {
     public IEnumerable<PeerDescriptor> Voters => Descriptor.Peers.Where(static peer => peer.Role != PeerRole.Learner);
 
+    /// <summary>The newest term in which a leader has written to any of its logs.</summary>
+    public ulong LastTerm => Reports.Select(static report => report.LastTerm).DefaultIfEmpty().Max();
+
+    /// <summary>Whether it was re-created, and its keys wait for a restore.</summary>
+    public bool IsLost => Reports.MaxBy(static report => report.Applied) is { IsLost: true };
+
     /// <summary>The regions by key, without those that a merge has ended.</summary>
     public static IReadOnlyList<SurveyedRegion> Merge(IEnumerable<UnsafeSurveyResponse> answers)
     {

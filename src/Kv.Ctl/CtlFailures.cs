@@ -32,7 +32,7 @@ internal static class CtlFailures
         KvUnavailableException => CtlException.Failure(
             With(cause.Message,
                 "check that the stores run and that --seeds or KVCTL_SEEDS names their client addresses"), cause),
-        KvDataDamagedException damaged => CtlException.Failure(
+        KvDataDamagedException { IsLost: false } damaged => CtlException.Failure(
             With(
                 cause.Message,
                 $"'kvctl cluster check' names the keys; or stop store {damaged.StoreId} and see 'kvctl debug verify'"),

@@ -29,6 +29,9 @@ public interface IPlacementState
     /// <summary>How often an unsafe recovery has recovered the system region. From any thread.</summary>
     ulong RecoveryCount => 0;
 
+    /// <summary>What this store knows of its cluster, for a system region that was re-created empty.</summary>
+    PlacementSeed? SeedAfterLoss => null;
+
     /// <summary>The protocol version in force, as this store knows it. From any thread.</summary>
     uint ProtocolInForce { get; }
 

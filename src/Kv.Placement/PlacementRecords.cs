@@ -29,6 +29,8 @@ internal static class PlacementRecords
 
     public static readonly byte[] QuotasKey = "placement/quotas"u8.ToArray();
 
+    public static readonly byte[] ReachedQuotasKey = "placement/reached"u8.ToArray();
+
     public static readonly byte[] OperatorPrefix = "placement/operator/"u8.ToArray();
 
     public static byte[] StoreKey(StoreId store) => Key(StorePrefix, store.Value);

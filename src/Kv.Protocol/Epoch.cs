@@ -10,6 +10,11 @@ public readonly record struct Epoch(ulong ConfVersion, ulong Version)
     /// </summary>
     public const ulong RecoveryStep = 1 << 20;
 
+    /// <summary>
+    /// After the n-th recovery of region 1, ids begin at n times this: lost stores may have seen later blocks.
+    /// </summary>
+    public const ulong IdsPerRecovery = 1_000_000_000;
+
     public static readonly Epoch First = new(1, 1);
 
     /// <summary>Whether an unsafe recovery lies between this one and <paramref name="later"/>.</summary>

@@ -8,4 +8,7 @@ public static class NotReadyReasons
 
     /// <summary>With this a store ends the open calls when it stops.</summary>
     public const string Stopping = "the server is stopping";
+
+    /// <summary>Follows the number of such replicas.</summary>
+    public const string CatchingUp = "replicas have not caught up with a leader";
 }

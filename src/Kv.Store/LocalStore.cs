@@ -22,6 +22,7 @@ namespace Kv.Store;
 public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 {
     private readonly StoreContext _context;
+    private readonly RegionClock _regionClock;
     private readonly RegionTable _table = new();
     private readonly KnownStores _stores;
     private readonly StoreMarks _marks;
@@ -47,7 +48,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         StoreOptions options = context.Options;
         _stores = new KnownStores(context.Self, context.Transport.SetStore);
         _credits = new ProposalCredits(context.Shares, options.ProposalBytesPerRegionMax);
-        var clock = new RegionClock(context.Clock);
+        RegionClock clock = _regionClock = new RegionClock(context.Clock);
         _content = new ContentPump(context.Clock, options.CompareBytesPerSecond);
         _views = new ViewLoop(context, _table);
         _watch = new WatchLoop(context, clock, () => _door!.Watches);
@@ -104,7 +105,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     private SurveyPump NewSurveys(StoreContext context) => new(
         context.Engine,
         new SizeEstimates(context.Engine, _table, context.Clock),
-        new QuotaSurvey(context.Engine, _table, context.Quotas, context.Clock, region => _raft.PostMeasured(region)),
+        new QuotaSurvey(
+            context.Engine, _table, context.Quotas, context.Clock, _regionClock, region => _raft.PostMeasured(region)),
         region => _raft.PostSized(region));
 
     private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes, ExpiryHints hints)
@@ -209,6 +211,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         var store = new LocalStore(
             context, OwnLives.Begin(context.Engine, context.Log, context.Incarnation, mark, apart is not null));
         context.Policy.Load(context.Engine);
+        context.Quotas.Load(context.Engine);
         store.LoadKnownStores();
         int quarantined = store.LoadPeers();
         StoreLog.Opened(context.Logger, store.Parts.Peers.Count, quarantined);
@@ -339,13 +342,17 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// <summary>The regions with a peer here, by rising start.</summary>
     public IReadOnlyList<RegionDescriptor> Regions() => [.. _table.All.Select(static region => region.Descriptor)];
 
+    /// <summary>Whether the region has a peer here, and waits for the restore of its keys.</summary>
+    public bool IsLost(RegionId region) => _table.Find(region)?.IsLost == true;
+
     /// <summary>Reads samples of the request's regions. Null = this store does not have them all as named.</summary>
     public PrefixSizesResponse? MeasureLevels(PrefixSizesRequest request, CancellationToken cancellationToken)
     {
         RegionDescriptor[] named =
             [.. Regions().Where(region => request.Regions.Contains(new(region.Id.Value, region.Epoch.Version)))];
         return named.Length == request.Regions.Count
-            ? new LevelSizes(_context.Engine, request.Prefix, request.Separator).Measure(named, cancellationToken)
+            ? new LevelSizes(_context.Engine, request.Prefix, request.Separator)
+                .Measure(named, _regionClock.Now(), cancellationToken)
             : null;
     }
 
@@ -431,6 +438,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             ReadOnlyCount = tally.ReadOnlyCount,
             MaintenanceCount = tally.MaintenanceCount,
             DemotedCount = tally.DemotedCount,
+            LostCount = tally.LostCount,
             KeyWaiterCount = _door.Queues.WaitingCount,
             IntentBytes = _memories.Sum(static memory => memory.IntentBytes),
             OutcomeBytes = _memories.Sum(static memory => memory.OutcomeBytes),

@@ -105,6 +105,9 @@ internal static partial class StoreLog
     [LoggerMessage(2025, LogLevel.Information, "region {Region}: a client asks to delete all its keys")]
     public static partial void RegionCleared(ILogger logger, ulong region);
 
+    [LoggerMessage(2055, LogLevel.Warning, "region {Region} is created empty, in the place of one without replicas")]
+    public static partial void RegionRecreated(ILogger logger, ulong region);
+
     [LoggerMessage(2040, LogLevel.Information, "{Caller} asks to delete the range {Range}")]
     public static partial void RangeDelete(ILogger logger, string caller, string range);
 

@@ -61,6 +61,9 @@ public sealed record StoreStatus
     /// <summary>Those of them that belong to a former primary.</summary>
     public int DemotedCount { get; init; }
 
+    /// <summary>Peers of re-created regions that wait for a restore.</summary>
+    public int LostCount { get; init; }
+
     /// <summary>Requests that wait here for a key that a transaction holds.</summary>
     public int KeyWaiterCount { get; init; }
 

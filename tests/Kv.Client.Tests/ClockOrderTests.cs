@@ -169,8 +169,10 @@ public sealed class ClockOrderTests
         KeyValueEntry row = RowOf(new JobRecord());
         var job = new OfferedJob(row, _queue.Keys.Parse(row.Key.Span)!.Value, new JobRecord());
         _store.ResponseSeconds = new([100]);
+        using var waiting = new WaitingJobs(writes);
+        using var place = new JobPlace(waiting);
 
-        Assert.Equal(JobOutcome.Released, await runner.RunAsync(job));
+        Assert.Equal(JobOutcome.Released, await runner.RunAsync(job, place, isAlone: false));
     }
 
     [Fact]

@@ -68,6 +68,47 @@ public class LabelTests
         Assert.Equal((1u, 0u), (check.SharedPlace, check.Unavoidable));
     }
 
+    [Theory]
+    [InlineData(new ulong[] { 1, 2, 3, 4 }, false)]
+    [InlineData(new ulong[] { 1, 2, 3 }, true)]
+    public void SharedRack_IsFound_WhateverElseTheRegionNeeds(ulong[] voters, bool drains)
+    {
+        var world = new ObedientWorld(5, new PlacementOptions { PeerMovesOpenMax = 0 });
+        world.Add(voters);
+        world.Start();
+        foreach ((int index, char rack) in "aabcd".Index())
+        {
+            Label(world, (ulong)index + 1, "rack", $"{rack}");
+        }
+
+        if (drains)
+        {
+            world.Ask<DrainStoreResponse>(
+                static (driver, done) => driver.Ask(new DrainStoreRequest { StoreId = 3 }, done));
+        }
+
+        world.Run(3);
+
+        RulesCheck check = world.Ask<GetRulesResponse>(
+            static (driver, done) => driver.Ask(new GetRulesRequest { Check = true }, done)).Value!.Check;
+        Assert.Equal((1u, 0u), (check.SharedPlace, check.Unavoidable));
+    }
+
+    [Fact]
+    public void Balancing_MovesNoPeerOfARegion_WhileOneOfItsStoresIsDead()
+    {
+        var world = new ObedientWorld(3);
+        Enumerable.Range(0, 12).ToList().ForEach(_ => world.Add(1, 2, 3));
+        world.Start().Run(10);
+        world.Kill(3);
+        world.Run(10);
+
+        world.Join("new", attempt: 1);
+        world.Run(60);
+
+        Assert.Equal((12, 12), (world.PeersOn(1), world.PeersOn(2)));
+    }
+
     [Fact]
     public void RulesAreChecked_AlsoForARegionWithoutALeader()
     {

@@ -148,7 +148,7 @@ public class MergeTests
         {
             string text = string.Join('|', world.Explain(new ExplainRequest { RegionId = 10 }).Explanations.Select(
                 static one => one.Text));
-            Assert.Contains("it has 0 bytes, less than", text, StringComparison.Ordinal);
+            Assert.Contains("it has 0 bytes, and regions below", text, StringComparison.Ordinal);
             Assert.Equal(whyNot is not null, text.Contains("not merged for now", StringComparison.Ordinal));
             Assert.Contains(whyNot ?? "", text, StringComparison.Ordinal);
         }

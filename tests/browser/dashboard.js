@@ -2,7 +2,9 @@
 // in artifacts/screenshots.
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
-const { mkdirSync } = require("node:fs");
+const { mkdirSync, mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { tmpdir } = require("node:os");
+const { dirname, join } = require("node:path");
 const installed = require("node:module").createRequire(`${process.cwd()}/artifacts/browser/`);
 
 const [scenario, url, program, seed, ...processIds] = process.argv.slice(2);
@@ -112,6 +114,56 @@ async function many() {
   await page.screenshot({ path: "artifacts/screenshots/many.png", fullPage: true });
 }
 
+async function headline() {
+  await see("#summary", "served by store [0-9]");
+  await see("#stores", "include region 1");
+  kvctl("cluster", "read-only", "on");
+  await see("#state", "^read-only$");
+  assert.equal(await page.$("#verdict.good"), null);
+  kvctl("cluster", "read-only", "off");
+  kvctl("put", "full/1", "x".repeat(5000));
+  kvctl("put", "session:1", "x".repeat(5000));
+  kvctl("quota", "set", "full/", "2KiB");
+  await see("#verdict", "^\\s*quota reached[^]*quota is 2 KiB");
+  kvctl("quota", "remove", "full/");
+  await open("activity");
+  await see("#sizes", "full/.*not listed.*measured [0-9]+ s ago");
+
+  await page.click("#paused");
+  await see("#state", "paused");
+  assert.ok(await page.$("body.stale"));
+  await page.click("#paused");
+  await see("#state", "healthy");
+
+  await open("regions");
+  kvctl("region", "split", "--key", `a${"é".repeat(60)}`, "--key", "שלום");
+  await see("#region-list", "aé{49}….*שלום");
+  assert.equal(await page.$eval("#region-list code", (key) => getComputedStyle(key).unicodeBidi), "isolate");
+  await page.focus("#next");
+  await page.keyboard.press("Enter");
+  await see("#page", "Page 2 of 2");
+  assert.equal(await page.evaluate(() => document.activeElement.id), "next");
+  await signInAndOut();
+}
+
+async function signInAndOut() {
+  const tokenFile = join(mkdtempSync(join(tmpdir(), "kv-browser-")), "token");
+  writeFileSync(tokenFile, kvctl("user", "add", "root", "--role", "admin"));
+  const token = kvctl("user", "add", "ann", "--role", "monitor").toString().trim();
+  kvctl("access", "mode", "on", "--token-file", tokenFile);
+  await see("#state", "denied");
+  await page.goto(`${url.replace("//", `//ann:${token}@`)}/dashboard/#regions`);
+  await see("#region-list", "user/000");
+  kvctl("user", "remove", "ann", "--token-file", tokenFile);
+  await see("#state", "denied");
+  assert.doesNotMatch(await page.$eval("main", (part) => part.textContent), /user\/000|127\.0\.0\.1/);
+  kvctl("access", "mode", "off", "--token-file", tokenFile);
+  rmSync(dirname(tokenFile), { recursive: true });
+  await page.goto(url);
+  await see("#state", "healthy");
+  errors.splice(0, Infinity, ...errors.filter((error) => !/status of 401|\/\/ann:/.test(error)));
+}
+
 async function main() {
   mkdirSync("artifacts/screenshots", { recursive: true });
   const browser = await installed("puppeteer-core").launch({
@@ -128,12 +180,20 @@ async function main() {
     await page.goto(url);
     await page.evaluate(installed("axe-core").source);
     await see("#state", "healthy");
-    await { faults, many }[scenario]();
+    await { faults, headline, many }[scenario]();
     assert.deepEqual(errors, []);
     process.kill(Number(processIds[0]), "SIGSTOP");
     await see("#state", "waiting");
     process.kill(Number(processIds[0]), "SIGKILL");
-    await see("#state", "disconnected");
+    await open("overview");
+    await see("#verdict", "disconnected[^]*Store [0-9] at .*serves this page[^]*store [0-9], store [0-9]");
+    assert.doesNotMatch(await page.$eval("#stores", (part) => part.textContent), /up127/);
+    await find("user/00003");
+    await page.waitForFunction(() => /cannot be asked/.test(document.getElementById("key").validationMessage));
+    if (scenario === "headline") {
+      await Promise.all([page.waitForNavigation(), page.click("#findings a")]);
+      await see("#verdict", "degraded[^]*is unreachable");
+    }
     console.log("passed");
   } finally {
     await browser.close();

@@ -48,6 +48,34 @@ class Queues(unittest.IsolatedAsyncioTestCase):
             while not condition():
                 await asyncio.sleep(0.01)
 
+    async def test_rejected_completions_wait_outside_the_slots_and_the_rest_is_postponed(self):
+        def write(tx, job):
+            if is_full and job.payload == b"full":
+                raise rejection
+            tx.add(self.name)
+
+        async def handle(job):
+            attempts.append(job.attempt)
+            await job.complete(lambda tx: write(tx, job))
+
+        attempts, is_full, rejection = [], True, kvstore.KvError("quota reached")
+        rejection.kind = "disk_full"
+        for _ in range(5):
+            await self.queue.enqueue("full")
+        with (
+            mock.patch("kvstore.queues._place.WAITING_MAX", 3),
+            mock.patch("kvstore.queues._layout._POSTPONED_SECONDS_MIN", 3600),
+        ):
+            self.start(handle, concurrency=1, handler_timeout=60)
+            postponed = await self.rows(2, "delayed/")
+            await self.queue.enqueue("other")
+            await self.rows(3, "ready/")
+            is_full = False
+            await self.rows(0, "ready/")
+
+        self.assertEqual([row.value for row in postponed], [b'{"postponed":1}\nfull'] * 2)
+        self.assertEqual((attempts, await self.kv.get(self.name)), ([1] * 6, b"4"))
+
     async def test_two_workers_run_each_job_once(self):
         async def handle(job):
             seen.append(job.json()["n"])

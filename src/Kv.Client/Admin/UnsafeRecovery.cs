@@ -106,7 +106,13 @@ internal sealed class UnsafeRecovery
             EndKey = ByteString.CopyFrom(step.EndKey.Span),
         };
         request.LostStores.AddRange(lost);
-        await using KvAdmin admin = _open(step.StoreAddress);
+        await SendAsync(step.StoreAddress, request, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Has the store at this client address recover or re-create one region.</summary>
+    public async Task SendAsync(string address, UnsafeRecoverRequest request, CancellationToken cancellationToken)
+    {
+        await using KvAdmin admin = _open(address);
         await admin.UnsafeRecoverAsync(request, cancellationToken).ConfigureAwait(false);
     }
 
@@ -118,6 +124,7 @@ internal sealed class UnsafeRecovery
         var asked = new HashSet<string>(StringComparer.Ordinal);
         string[] named = [.. seeds];
         string? twoClusters = null;
+        KvAccessDeniedException? denial = null;
         var waiting = new Queue<string>(named);
         while (waiting.TryDequeue(out string? address))
         {
@@ -146,7 +153,13 @@ internal sealed class UnsafeRecovery
             catch (KvException cause)
             {
                 failures[address] = cause.Message;
+                denial ??= cause as KvAccessDeniedException;
             }
+        }
+
+        if (surveys.Count == 0 && denial is not null)
+        {
+            throw denial;
         }
 
         return twoClusters is null

@@ -12,6 +12,9 @@ internal sealed record UnsafeRecoveryPlan(
     IReadOnlyList<UnsafeRecoveryStep> Steps,
     IReadOnlyList<(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)> Holes)
 {
+    /// <summary>Gets the surveys of the remaining stores.</summary>
+    public IReadOnlyList<UnsafeSurveyResponse> Surveys { get; init; } = [];
+
     /// <summary>Computes a plan from the surveys of all remaining stores.</summary>
     /// <param name="surveys">One survey per store.</param>
     /// <param name="lost">The permanently lost stores.</param>
@@ -40,8 +43,7 @@ internal sealed record UnsafeRecoveryPlan(
                     .Select(static copy => copy.Peer.Region)
                     .MaxBy(static region => (region.Epoch.Version, region.Epoch.ConfVersion))!,
                 Best: copies.MaxBy(static copy => (
-                    copy.Lives, !copy.Peer.Corrupt, !copy.Peer.Leaving,
-                    copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
+                    copy.Lives, !copy.Peer.Corrupt, copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
                 IsLed: copies.Any(static copy => copy.Peer.Led)))
             .OrderByDescending(static region => region.Newest.Epoch.Version)
             .ThenBy(static region => region.Newest.Id);
@@ -73,7 +75,10 @@ internal sealed record UnsafeRecoveryPlan(
             [
                 .. Free(KeySpace.SystemStart, KeySpace.UserEnd, taken).Select(
                     static hole => ((ReadOnlyMemory<byte>)hole.Start, (ReadOnlyMemory<byte>)hole.End)),
-            ]);
+            ])
+        {
+            Surveys = surveys,
+        };
     }
 
     /// <summary>Tells which peers are lost: with their store, or found damaged by one that is left.</summary>

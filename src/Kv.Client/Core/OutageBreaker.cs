@@ -36,7 +36,11 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
 
     /// <summary>Whether the cluster does not respond. A full disk is a response, and leaves reads working.</summary>
     public static bool IsOutage(Exception cause) =>
-        BackgroundWork.IsOutage(cause) && cause.GetBaseException() is not (KvDiskFullException or KvReadOnlyException);
+        BackgroundWork.IsOutage(cause) && !RejectsOnlyWrites(cause);
+
+    /// <summary>Whether the cause is a quota, a full disk or read-only mode.</summary>
+    public static bool RejectsOnlyWrites(Exception cause) =>
+        cause.GetBaseException() is KvDiskFullException or KvReadOnlyException;
 
     /// <summary>Runs an operation on the key, for as long as the client's own timeout allows.</summary>
     public async Task RunAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)

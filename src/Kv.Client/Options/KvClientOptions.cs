@@ -61,6 +61,9 @@ public sealed record KvClientOptions
     /// <summary>It may write the <see cref="Protocol.ReservedKeys"/>, as a standby's services may too.</summary>
     internal bool IsRestore { get; init; }
 
+    /// <summary>It reads and writes keys that are lost, and no others.</summary>
+    internal bool IsForLostKeys { get; init; }
+
     /// <summary>Null while nobody has asked for <see cref="Sites"/>, so that options without any are equal.</summary>
     internal List<KvSiteOptions>? SitesHeld { get; set; }
 

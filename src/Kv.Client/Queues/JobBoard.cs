@@ -160,6 +160,19 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
         }
     }
 
+    /// <summary>The job has ended, or only waits for its last write. Another suspect may run now.</summary>
+    public void OnLeftSlot(OfferedJob job)
+    {
+        lock (_lock)
+        {
+            if (ReferenceEquals(_suspect, job))
+            {
+                _suspect = null;
+                ScanAll();
+            }
+        }
+    }
+
     /// <summary>A worker that meets another in a lane leaves it, and continues at a random one.</summary>
     public void OnEnded(OfferedJob job, JobOutcome outcome)
     {
@@ -303,11 +316,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
     private void Forget(OfferedJob job)
     {
         _own.Remove(job.Row.Key);
-        if (ReferenceEquals(_suspect, job))
-        {
-            _suspect = null;
-            ScanAll();
-        }
+        OnLeftSlot(job);
     }
 
     private sealed record SeenClaim(ulong Revision, long SinceMs, int ClaimMs)

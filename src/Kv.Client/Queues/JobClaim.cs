@@ -29,6 +29,11 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
 
     public bool IsCompleted => _isCompleted;
 
+    /// <summary>
+    /// Whether the completion was rejected while too many jobs waited, so that the job is given back.
+    /// </summary>
+    public bool IsPostponed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The handler's last call to complete the job.</summary>
     public Task Completion
     {

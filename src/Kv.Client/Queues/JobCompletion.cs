@@ -2,12 +2,16 @@ using Kv.Client.Core;
 
 namespace Kv.Client.Queues;
 
-/// <summary>Retries the transaction that completes a job, so that an outage does not fail work that is done.</summary>
+/// <summary>
+/// Retries the transaction that completes a job, so that neither an outage nor a quota fails work that is done.
+/// </summary>
 /// <param name="client">The queue's client.</param>
 /// <param name="claim">The job's claim.</param>
+/// <param name="place">Lets the job wait outside its slot.</param>
 /// <param name="writes">Reports the failures, and spaces the retries.</param>
 /// <param name="attempt">The handler's token, which ends the retries.</param>
-internal sealed class JobCompletion(IKvClient client, JobClaim claim, BackgroundWork writes, CancellationToken attempt)
+internal sealed class JobCompletion(
+    IKvClient client, JobClaim claim, JobPlace place, BackgroundWork writes, CancellationToken attempt)
 {
     public Task RunAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken) =>
         claim.Completion = RetryAsync(work, cancellationToken);
@@ -48,13 +52,26 @@ internal sealed class JobCompletion(IKvClient client, JobClaim claim, Background
 
     private async Task<bool> MayRetryAsync(KvException cause, CancellationToken cancellationToken)
     {
-        if (!BackgroundWork.IsOutage(cause))
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(attempt, cancellationToken);
+        try
         {
-            return false;
+            if (WaitingJobs.IsRejection(cause))
+            {
+                claim.IsPostponed = !await place.TryWaitAsync(cause, stop.Token).ConfigureAwait(false);
+                return !claim.IsPostponed;
+            }
+
+            if (BackgroundWork.IsOutage(cause))
+            {
+                await writes.BackOffAsync(cause, stop.Token).ConfigureAwait(false);
+                return true;
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The caller gets the cause.
         }
 
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(attempt, cancellationToken);
-        await writes.BackOffAsync(cause, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !stop.IsCancellationRequested;
+        return false;
     }
 }

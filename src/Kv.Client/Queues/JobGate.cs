@@ -20,9 +20,11 @@ internal sealed class JobGate(TimeProvider clock)
     public static JobGate Of(IKvClient client) =>
         ByClient.GetValue(KvClient.Inside(client) ?? client, static _ => new JobGate(TimeProvider.System));
 
-    /// <summary>The job is told whether it is alone.</summary>
-    public async Task<JobOutcome> RunAsync(Func<bool, Task<JobOutcome>> run, bool wantsAlone, CancellationToken stop)
+    /// <summary>The job is told whether it is alone. It no longer counts once it has left its slot.</summary>
+    public async Task<JobOutcome> RunAsync(
+        Func<bool, Task<JobOutcome>> run, bool wantsAlone, Task left, CancellationToken stop)
     {
+        Task<JobOutcome> running;
         await _entrance.WaitAsync(stop).ConfigureAwait(false);
         Interlocked.Increment(ref _runningCount);
         bool holdsEntrance = true;
@@ -35,7 +37,8 @@ internal sealed class JobGate(TimeProvider clock)
                 _entrance.Release();
             }
 
-            return await run(isAlone).ConfigureAwait(false);
+            running = run(isAlone);
+            await Task.WhenAny(running, left).ConfigureAwait(false);
         }
         finally
         {
@@ -45,6 +48,8 @@ internal sealed class JobGate(TimeProvider clock)
                 _entrance.Release();
             }
         }
+
+        return await running.ConfigureAwait(false);
     }
 
     private async Task<bool> WaitForOthersAsync(CancellationToken stop)

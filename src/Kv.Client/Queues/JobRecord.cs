@@ -1,6 +1,7 @@
 // Owns the value of a job, which all clients share: a line of JSON, then the payload (docs/internals/queues.md).
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Kv.Protocol;
 
 namespace Kv.Client.Queues;
 
@@ -15,10 +16,14 @@ internal sealed record JobRecord
     /// <summary>Begins the claim of an attempt that runs beside no other job.</summary>
     public const string AloneMark = "alone-";
 
-    private const int HeaderBytesMax = 32 << 10;
+    private const int PostponedSecondsMin = 10;
+    private const int PostponedSecondsMax = 3_600;
 
     /// <summary>The attempts that have begun.</summary>
     public int Attempts { get; init; }
+
+    /// <summary>How often the job was given back because its completion was rejected.</summary>
+    public int Postponed { get; init; }
 
     /// <summary>A random mark of the attempt that holds the job; null = none does.</summary>
     public string? Claim { get; init; }
@@ -32,11 +37,16 @@ internal sealed record JobRecord
     [JsonIgnore]
     public ReadOnlyMemory<byte> Payload { get; init; }
 
+    /// <summary>It doubles with each postponement.</summary>
+    [JsonIgnore]
+    public TimeSpan PostponedDelay =>
+        TimeSpan.FromSeconds(Math.Min(PostponedSecondsMax, PostponedSecondsMin * Math.Pow(2, Postponed - 1)));
+
     /// <summary>Null = the value is malformed.</summary>
     public static JobRecord? Parse(ReadOnlyMemory<byte> value)
     {
-        int end = value.Span.IndexOf((byte)'\n');
-        if (end is < 0 or > HeaderBytesMax || value.Length - end - 1 > KvQueue.PayloadBytesMax)
+        int end = JobFormat.HeaderBytesOf(value.Span);
+        if (end < 0)
         {
             return null;
         }
@@ -45,6 +55,7 @@ internal sealed record JobRecord
         {
             JobRecord? header = JsonSerializer.Deserialize(value.Span[..end], JobJson.Default.JobRecord);
             return header is { Attempts: >= 0 and <= AttemptsMax, ClaimMs: >= 0 and <= ClaimMsMax }
+                and { Postponed: >= 0 and <= AttemptsMax }
                 ? header with { Payload = value[(end + 1)..] }
                 : null;
         }

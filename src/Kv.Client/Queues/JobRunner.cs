@@ -17,6 +17,9 @@ internal enum JobOutcome
     /// <summary>The job is back as it was, and the attempt does not count.</summary>
     Released,
 
+    /// <summary>Its completion was rejected. It returns after a delay, and the attempt does not count.</summary>
+    Postponed,
+
     /// <summary>This worker no longer has the job.</summary>
     Lost,
 }
@@ -49,7 +52,7 @@ internal sealed class JobRunner(
         return job.IsExcused || !mark.StartsWith(JobRecord.AloneMark, StringComparison.Ordinal);
     }
 
-    public async Task<JobOutcome> RunAsync(OfferedJob job, bool isAlone = false)
+    public async Task<JobOutcome> RunAsync(OfferedJob job, JobPlace place, bool isAlone)
     {
         if (job is not { Record: { } record, Key.Id: { } id })
         {
@@ -63,6 +66,7 @@ internal sealed class JobRunner(
             ClaimMs = (int)options.ClaimTimeToLive.TotalMilliseconds,
         };
         using var claim = new JobClaim(queue, job.Row.Key, claimed.ToBytes(), options.ClaimTimeToLive);
+        var attempt = new Attempt(id, claim, place);
         try
         {
             if (!await claim.TryTakeAsync(job.Row.Revision).ConfigureAwait(false))
@@ -78,7 +82,7 @@ internal sealed class JobRunner(
         writes.Report(cause: null);
         if (record.Attempts >= options.AttemptsMax && !WantsAlone(job))
         {
-            return await FailAsync(claim, id, record, failure: null, mayBeLast: true).ConfigureAwait(false);
+            return await FailAsync(attempt, record, failure: null, mayBeLast: true).ConfigureAwait(false);
         }
 
         if (claim.TimeLeft <= TimeSpan.Zero || abort.IsCancellationRequested)
@@ -87,37 +91,41 @@ internal sealed class JobRunner(
         }
 
         QueueMetrics.OnStarted(queue, job.Key);
-        return await HandleInTimeAsync(claim, id, claimed, RecordAsync).ConfigureAwait(false);
+        return await HandleInTimeAsync(attempt, claimed, RecordAsync).ConfigureAwait(false);
 
         Task<JobOutcome> RecordAsync(Exception? failure) => failure switch
         {
             _ when claim.IsCompleted => Task.FromResult(OnCompleted(id, failure)),
-            null => EndAsync(JobOutcome.Completed, claim.TryDeleteAsync),
+            null => EndAsync(JobOutcome.Completed, place, claim.TryDeleteAsync),
             _ when abort.IsCancellationRequested || claim.IsCutOff => ReleaseAsync(),
+            _ when claim.IsPostponed => PostponeAsync(attempt, record, failure),
             OperationCanceledException when claim.Lost.IsCancellationRequested =>
-                FailAsync(claim, id, claimed.Failed(JobRecord.ExpiredError), failure: null, mayBeLast: isAlone),
-            _ => FailAsync(claim, id, claimed.Failed(JobError.Describe(failure)), failure, mayBeLast: true),
+                FailAsync(attempt, claimed.Failed(JobRecord.ExpiredError), failure: null, mayBeLast: isAlone),
+            _ => FailAsync(attempt, claimed.Failed(JobError.Describe(failure)), failure, mayBeLast: true),
         };
 
         Task<JobOutcome> ReleaseAsync() =>
-            EndAsync(JobOutcome.Released, () => claim.TryMoveAsync(job.Row.Key, record.ToBytes()));
+            EndAsync(JobOutcome.Released, place, () => claim.TryMoveAsync(job.Row.Key, record.ToBytes()));
     }
 
-    /// <summary>At the timeout the attempt fails at once. A handler that continues only keeps its slot.</summary>
+    /// <summary>
+    /// At the timeout the attempt fails at once. A handler that continues only keeps its slot. One whose completion
+    /// waits has done its work, and has no timeout any more.
+    /// </summary>
     private async Task<JobOutcome> HandleInTimeAsync(
-        JobClaim claim, string id, JobRecord claimed, Func<Exception?, Task<JobOutcome>> record)
+        Attempt attempt, JobRecord claimed, Func<Exception?, Task<JobOutcome>> record)
     {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(claim.Lost, abort);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(attempt.Claim.Lost, abort);
         if (options.HandlerTimeout is not { } timeout)
         {
-            Exception? failure = await HandleAsync(claim, id, claimed, cancellation.Token).ConfigureAwait(false);
+            Exception? failure = await HandleAsync(attempt, claimed, cancellation.Token).ConfigureAwait(false);
             return await record(failure).ConfigureAwait(false);
         }
 
-        Task<Exception?> handling = Task.Run(() => HandleAsync(claim, id, claimed, cancellation.Token));
-        Task waiting = handling.WaitAsync(timeout, queue.Clock);
+        Task<Exception?> handling = Task.Run(() => HandleAsync(attempt, claimed, cancellation.Token));
+        Task waiting = Task.WhenAny(handling, attempt.Place.Left).WaitAsync(timeout, queue.Clock);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (handling.IsCompleted)
+        if (handling.IsCompleted || attempt.Place.Left.IsCompleted)
         {
             return await record(await handling.ConfigureAwait(false)).ConfigureAwait(false);
         }
@@ -135,16 +143,16 @@ internal sealed class JobRunner(
     }
 
     /// <summary>Returns what the handler threw.</summary>
-    private async Task<Exception?> HandleAsync(
-        JobClaim claim, string id, JobRecord record, CancellationToken cancellationToken)
+    private async Task<Exception?> HandleAsync(Attempt attempt, JobRecord record, CancellationToken cancellationToken)
     {
+        (string id, JobClaim claim, JobPlace place) = attempt;
         long begun = queue.Clock.GetTimestamp();
         using var handled = new CancellationTokenSource();
         Task renewing = claim.RenewAsync(LongRunLog(id, begun), handled.Token);
         using Activity? activity = QueueMetrics.StartActivity(queue, id, record);
         try
         {
-            var job = new KvJob(id, record, new JobCompletion(queue.Client, claim, writes, cancellationToken));
+            var job = new KvJob(id, record, new JobCompletion(queue.Client, claim, place, writes, cancellationToken));
             await TransactionFunction.WaitAsync(handler(job, cancellationToken)).ConfigureAwait(false);
 
             // A handler that did not await its completion, or swallowed its failure, must not lose those writes.
@@ -198,15 +206,27 @@ internal sealed class JobRunner(
         return JobOutcome.Completed;
     }
 
-    private async Task<JobOutcome> FailAsync(
-        JobClaim claim, string id, JobRecord failed, Exception? failure, bool mayBeLast)
+    /// <summary>The job is as it was before its claim, so a quota never makes it a dead letter.</summary>
+    private Task<JobOutcome> PostponeAsync(Attempt attempt, JobRecord unclaimed, Exception rejection)
     {
+        JobRecord postponed = unclaimed with { Postponed = Math.Min(unclaimed.Postponed + 1, JobRecord.AttemptsMax) };
+        log?.LogWarning(
+            "job {Id} of {Queue} runs again in {Seconds:F0} s, since {Count} others wait to complete: {Reason}",
+            attempt.Id, queue.Name, postponed.PostponedDelay.TotalSeconds, WaitingJobs.CountMax, rejection.Message);
+        string key = queue.Keys.Delayed(attempt.Id, queue.Clock.GetUtcNow() + postponed.PostponedDelay);
+        return EndAsync(
+            JobOutcome.Postponed, attempt.Place, () => attempt.Claim.TryMoveAsync(key, postponed.ToBytes()));
+    }
+
+    private async Task<JobOutcome> FailAsync(Attempt attempt, JobRecord failed, Exception? failure, bool mayBeLast)
+    {
+        (string id, JobClaim claim, JobPlace place) = attempt;
         bool isLast = mayBeLast && failed.Attempts >= options.AttemptsMax;
         string key = isLast
             ? queue.Keys.Dead(id)
             : queue.Keys.Delayed(id, queue.Clock.GetUtcNow() + options.DelayAfter(failed.Attempts));
         JobOutcome outcome = await EndAsync(
-            isLast ? JobOutcome.Dead : JobOutcome.Retried, () => claim.TryMoveAsync(key, failed.ToBytes()))
+            isLast ? JobOutcome.Dead : JobOutcome.Retried, place, () => claim.TryMoveAsync(key, failed.ToBytes()))
             .ConfigureAwait(false);
         string? reason = outcome == JobOutcome.Lost && failure is null
             ? "the job was canceled, or another worker has taken it"
@@ -233,13 +253,32 @@ internal sealed class JobRunner(
     }
 
     /// <summary>The write is safe to repeat, so an outage does not make the job run again.</summary>
-    private async Task<JobOutcome> EndAsync(JobOutcome outcome, Func<Task<bool>> write)
+    private async Task<JobOutcome> EndAsync(JobOutcome outcome, JobPlace place, Func<Task<bool>> write)
     {
         bool wasHeld = false;
-        await writes.RetryAsync(
-            async () => wasHeld = await write().ConfigureAwait(false), BackgroundWork.MayPass, abort)
-            .ConfigureAwait(false);
+        await writes.RetryAsync(WriteAsync, BackgroundWork.MayPass, abort).ConfigureAwait(false);
         writes.Report(cause: null);
         return wasHeld ? outcome : JobOutcome.Lost;
+
+        async Task WriteAsync()
+        {
+            while (true)
+            {
+                try
+                {
+                    wasHeld = await write().ConfigureAwait(false);
+                    return;
+                }
+                catch (KvException cause) when (WaitingJobs.IsRejection(cause))
+                {
+                    if (!await place.TryWaitAsync(cause, abort).ConfigureAwait(false))
+                    {
+                        throw;
+                    }
+                }
+            }
+        }
     }
+
+    private sealed record Attempt(string Id, JobClaim Claim, JobPlace Place);
 }

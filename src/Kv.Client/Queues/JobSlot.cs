@@ -12,7 +12,7 @@ internal sealed class JobSlot(KvQueue queue, JobBoard board, JobRunner runner, J
 {
     private readonly ClaimDelay _delay = new();
 
-    public async Task RunAsync(OfferedJob job, CancellationToken stop)
+    public async Task RunAsync(OfferedJob job, JobPlace place, CancellationToken stop)
     {
         // A worker with a backlog does not wait.
         bool isIdle = board.UntilNextScan() > TimeSpan.Zero;
@@ -35,7 +35,8 @@ internal sealed class JobSlot(KvQueue queue, JobBoard board, JobRunner runner, J
             }
 
             long began = TimeProvider.System.GetTimestamp();
-            outcome = await gate.RunAsync(isAlone => runner.RunAsync(job, isAlone), runner.WantsAlone(job), stop)
+            outcome = await gate
+                .RunAsync(isAlone => runner.RunAsync(job, place, isAlone), runner.WantsAlone(job), place.Left, stop)
                 .ConfigureAwait(false);
             QueueMetrics.OnEnded(queue, outcome);
             if (isIdle && outcome == JobOutcome.Missed)

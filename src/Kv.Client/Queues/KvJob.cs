@@ -26,7 +26,8 @@ public sealed class KvJob
 
     /// <summary>
     /// Completes the job in one transaction with other writes, which therefore commit exactly once. The function runs
-    /// again after a conflict or an outage, for as long as the claim holds, so it must have no side effects.
+    /// again after a conflict, an outage or a rejection by a quota, for as long as the claim holds, so it must have no
+    /// side effects.
     /// </summary>
     /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>

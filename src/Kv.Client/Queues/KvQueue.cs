@@ -11,7 +11,7 @@ namespace Kv.Client.Queues;
 public sealed class KvQueue
 {
     /// <summary>The maximum size of a job's payload: 64 KiB.</summary>
-    public const int PayloadBytesMax = 64 << 10;
+    public const int PayloadBytesMax = Protocol.JobFormat.PayloadBytesMax;
 
     internal static readonly TimeSpan DelayMax = TimeSpan.FromDays(3_650);
 

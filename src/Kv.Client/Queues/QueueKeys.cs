@@ -20,8 +20,8 @@ internal sealed partial class QueueKeys(string name)
     private const int LanesPerKind = 32;
     private const int TimeDigits = 12;
 
-    private readonly string _prefix = name + "#queue/";
-    private readonly int _prefixBytes = TextBytes.Of(name + "#queue/", nameof(name)).Length;
+    private readonly string _prefix = name + Protocol.JobFormat.Mark;
+    private readonly int _prefixBytes = TextBytes.Of(name + Protocol.JobFormat.Mark, nameof(name)).Length;
 
     public KvRange All => KvRange.Prefix(_prefix);
 

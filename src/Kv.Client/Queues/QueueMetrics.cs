@@ -56,6 +56,7 @@ internal static class QueueMetrics
         JobOutcome.Retried => "retried",
         JobOutcome.Dead => "dead",
         JobOutcome.Released => "released",
+        JobOutcome.Postponed => "postponed",
         _ => "lost",
     };
 

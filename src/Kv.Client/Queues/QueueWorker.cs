@@ -18,6 +18,7 @@ internal static class QueueWorker
         using var aborting = CancellationTokenSource.CreateLinkedTokenSource(abort);
         using var reads = new BackgroundWork(queue.Client, "queue reader", queue.Name);
         using var writes = new BackgroundWork(queue.Client, "queue worker", queue.Name);
+        using var waiting = new WaitingJobs(new BackgroundWork(queue.Client, "job completion", queue.Name));
         var board = new JobBoard(queue.Keys, options, queue.Clock);
         var runner = new JobRunner(queue, handler, options, writes, log ?? writes.Log, aborting.Token);
         var jobs = new JobSlot(queue, board, runner, JobGate.Of(queue.Client), writes);
@@ -49,18 +50,22 @@ internal static class QueueWorker
             {
                 await slots.WaitAsync(CancellationToken.None).ConfigureAwait(false);
             }
+
+            await waiting.DrainAsync().ConfigureAwait(false);
         }
 
         async Task RunInSlotAsync(OfferedJob job)
         {
-            try
-            {
-                await jobs.RunAsync(job, stop).ConfigureAwait(false);
-            }
-            finally
+            using var place = new JobPlace(waiting);
+            Task running = jobs.RunAsync(job, place, stop);
+            await Task.WhenAny(running, place.Left).ConfigureAwait(false);
+            board.OnLeftSlot(job);
+            finder.Wake();
+            slots.Release();
+            await running.ConfigureAwait(false);
+            if (place.Left.IsCompleted)
             {
                 finder.Wake();
-                slots.Release();
             }
         }
     }

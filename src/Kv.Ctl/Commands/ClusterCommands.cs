@@ -138,7 +138,7 @@ internal static class ClusterCommands
                 await IsHalfRestoredAsync(context, cancellationToken),
                 context.Format == OutputFormat.Plain
                     ? null
-                    : VerdictOf(await context.SurveyAsync(cancellationToken), status.Standby));
+                    : VerdictOf(await context.SurveyConfirmedAsync(cancellationToken), status.Standby));
         });
         return command;
     }

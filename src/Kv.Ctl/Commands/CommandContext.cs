@@ -53,6 +53,11 @@ internal sealed record CommandContext(
         });
     }
 
+    /// <summary>For a verdict: it takes a second longer while regions change, or have a fault.</summary>
+    public Task<ClusterSurvey> SurveyConfirmedAsync(CancellationToken cancellationToken) =>
+        ClusterSurvey.TakeConfirmedAsync(
+            () => SurveyAsync(cancellationToken), pause => Task.Delay(pause, cancellationToken), Task.Run);
+
     public void Warn(string text) => Environment.Error.WriteLine($"kvctl: warning: {MessageText.OneLine(text)}");
 
     public void Print(Report report) =>

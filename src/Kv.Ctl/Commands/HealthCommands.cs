@@ -10,8 +10,6 @@ namespace Kv.Ctl.Commands;
 /// <summary>Commands that ask each store directly, so they work without placement and without a quorum.</summary>
 internal static class HealthCommands
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
-
     private static readonly TimeSpan PlacementPatience = TimeSpan.FromSeconds(1);
 
     private static readonly Finding HalfRestored = new(
@@ -24,13 +22,7 @@ internal static class HealthCommands
             "check", "Checks stores, links and quorums, and what one more failure would cost. Exit code 7: a fault.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            ClusterSurvey survey = await SurveyAsync(context, cancellationToken);
-            if (new ClusterHealth(survey).MayBeTransient)
-            {
-                await Task.Delay(PollInterval, cancellationToken);
-                survey = await SurveyAsync(context, cancellationToken);
-            }
-
+            ClusterSurvey survey = RequireResponse(await context.SurveyConfirmedAsync(cancellationToken));
             ClusterStatusResponse? status = await FindStatusAsync(context, cancellationToken);
             List<Finding> more = [.. SiteFindings.OfStandby(status?.Standby, TimeProvider.System.GetUtcNow())];
             if (new ClusterHealth(survey).IsHealthy
@@ -138,12 +130,12 @@ internal static class HealthCommands
     }
 
     /// <summary>Fails if no store responds.</summary>
-    public static async Task<ClusterSurvey> SurveyAsync(CommandContext context, CancellationToken cancellationToken)
-    {
-        ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
-        return survey.Answers.Count > 0
-            ? survey
-            : throw new KvUnavailableException("no store responded: "
+    public static async Task<ClusterSurvey> SurveyAsync(CommandContext context, CancellationToken cancellationToken) =>
+        RequireResponse(await context.SurveyAsync(cancellationToken));
+
+    private static ClusterSurvey RequireResponse(ClusterSurvey survey) => survey.Answers.Count > 0
+        ? survey
+        : throw new KvUnavailableException(
+            "no store responded: "
                 + string.Join("; ", survey.Failures.Select(static one => $"{one.Key}: {one.Value}")));
-    }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
+using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
 using Kv.Protocol.V1;
@@ -99,6 +100,12 @@ internal static class PlacementRulesCommands
             RulesCheck check = (await admin.GetRulesAsync(check: true, cancellationToken)).Check ?? new RulesCheck();
             context.Print(AdminReports.RulesKept(check));
             uint together = check.SharedPlace - Math.Min(check.Unavoidable, check.SharedPlace);
+            if (check.IsIncomplete)
+            {
+                throw new KvUnavailableException(
+                    "placement has yet to hear of some stores or regions, so the check is incomplete; run it again");
+            }
+
             return together + check.Misplaced == 0
                 ? ExitCode.Success
                 : throw CtlException.Failure(

@@ -21,7 +21,7 @@ internal static class QuotaCommands
     {
         var size = new Argument<long>("size")
         {
-            Description = "The limit for keys and values, as 'du' counts them, such as 10GiB.",
+            Description = "The limit for the live keys and values, such as 10GiB.",
             CustomParser = static result => CommandArguments.Parse(result, SizeText.Parse),
         };
         return new Command("quota", "Limits the size of the keys and values below a prefix.")
@@ -75,7 +75,7 @@ internal static class QuotaCommands
 
     private static Command BuildList(CommandRunner runner)
     {
-        var command = new Command("list", "Lists the quotas with their estimated usage.");
+        var command = new Command("list", "Lists the quotas with their usage, as last counted.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();

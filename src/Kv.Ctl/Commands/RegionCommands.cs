@@ -44,13 +44,34 @@ internal static class RegionCommands
             long count = context.Parsed.GetValue(limit);
             return await HealthCommands.PrintAsync(
                 context,
-                async () => AdminReports.Regions(await ListAsync(admin, first, count, cancellationToken)),
-                survey => AdminReports.Regions(HealthReports.Regions(survey)
+                async () => ReportOf(await ListAsync(admin, first, count, cancellationToken)),
+                survey => ReportOf([.. HealthReports.Regions(survey)
                     .Where(region => first.Length == 0 || (!region.System && EndsAfter(region.Region, first)))
-                    .Take(count == 0 ? int.MaxValue : (int)Math.Min(count, int.MaxValue))),
+                    .Take(count == 0 ? int.MaxValue : (int)Math.Min(count, int.MaxValue))]),
                 cancellationToken);
+
+            Report ReportOf(List<RegionStatus> regions)
+            {
+                if (HasGap(regions, startsAtFirstKey: first.Length == 0, endsAtLastKey: count == 0))
+                {
+                    context.Warn("no running store has reported the regions of some keys: see 'kvctl cluster check'");
+                }
+
+                return AdminReports.Regions(regions);
+            }
         });
         return command;
+    }
+
+    /// <summary>An open bound is empty.</summary>
+    private static bool HasGap(List<RegionStatus> listed, bool startsAtFirstKey, bool endsAtLastKey)
+    {
+        Region[] regions = [.. listed.Where(static one => !one.System).Select(static one => one.Region)];
+        return regions.Length == 0
+            ? endsAtLastKey
+            : (startsAtFirstKey && !regions[0].StartKey.IsEmpty) || (endsAtLastKey && !regions[^1].EndKey.IsEmpty)
+                || regions.Zip(regions.Skip(1)).Any(static pair => !pair.First.EndKey.IsEmpty
+                    && pair.First.EndKey.Span.SequenceCompareTo(pair.Second.StartKey.Span) < 0);
     }
 
     private static bool EndsAfter(Region region, byte[] key) =>

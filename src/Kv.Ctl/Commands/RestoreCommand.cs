@@ -4,6 +4,7 @@ using Kv.Client.Admin;
 using Kv.Ctl.Output;
 using Kv.Engine.Files;
 using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Partial;
 using Kv.Recovery.Data;
 using Kv.Recovery.Text;
 
@@ -39,6 +40,16 @@ internal static class RestoreCommand
         }
 
         await RequireClosedAsync(context, options, backup, cancellationToken);
+        if (parsed.GetValue(options.Lost))
+        {
+            PartialRestoreOptions lost = options.Partial(parsed) with
+            {
+                AllowsOtherCluster = parsed.GetValue(options.Cluster) == backup.Manifest.ClusterId,
+            };
+            return await LostKeyCommands.RestoreAsync(
+                context, backup, lost, parsed.GetValue(options.DryRun), cancellationToken);
+        }
+
         string? moment = MomentOf(parsed, options, backup);
         return await new PartialRestoreCommand(context, backup, options.Partial(parsed), moment)
             .RunAsync(parsed.GetValue(options.DryRun), parsed.GetValue(options.Yes), cancellationToken);

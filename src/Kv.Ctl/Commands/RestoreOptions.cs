@@ -17,7 +17,7 @@ internal sealed class RestoreOptions
             + "--per-region is no restore point.");
 
     public Option<ulong?> Cluster { get; } = PointOptions.Cluster(
-        "--cluster", "With --at, chooses among the restore points of this cluster.");
+        "--cluster", "With --at, chooses among the restore points of this cluster. With --lost, allows its backup.");
 
     public RangeOptions Keys { get; } = new()
     {
@@ -38,6 +38,11 @@ internal sealed class RestoreOptions
     public Option<bool> Replace { get; } = new("--replace")
     {
         Description = "Adds, changes and deletes keys of the live cluster until they equal the backup. Needs --yes.",
+    };
+
+    public Option<bool> Lost { get; } = new("--lost")
+    {
+        Description = "Restores the ranges that 'unsafe recover --recreate' has re-created, and then opens them.",
     };
 
     public Option<bool> IncludeLocks { get; } = new("--include-locks")
@@ -72,7 +77,10 @@ internal sealed class RestoreOptions
         command.Add(Folder);
         Keys.AddTo(command);
         Option[] options =
-            [To, At, Cluster, Missing, Replace, IncludeLocks, Yes, AdvanceSequences, Concurrency, AllowOpen, DryRun];
+        [
+            To, At, Cluster, Missing, Replace, Lost, IncludeLocks, Yes, AdvanceSequences, Concurrency, AllowOpen,
+            DryRun,
+        ];
         Array.ForEach(options, command.Add);
         command.Validators.Add(result =>
         {
@@ -85,7 +93,7 @@ internal sealed class RestoreOptions
 
     /// <summary>Whether an option asks for a restore into a live cluster.</summary>
     public bool IsPartial(CommandResult result) =>
-        Keys.IsGiven(result) || result.GetValue(Missing) || result.GetValue(Replace);
+        Keys.IsGiven(result) || result.GetValue(Missing) || result.GetValue(Replace) || result.GetValue(Lost);
 
     public PartialRestoreOptions Partial(ParseResult parsed)
     {
@@ -98,7 +106,7 @@ internal sealed class RestoreOptions
             Prefix = prefix,
             Bounds = new KvRange(start, end),
             To = CommandArguments.KeyOrNull(parsed.CommandResult, To) ?? prefix,
-            Mode = parsed.GetValue(Replace) ? RestoreMode.Replace : mode,
+            Mode = parsed.GetValue(Lost) ? RestoreMode.Lost : parsed.GetValue(Replace) ? RestoreMode.Replace : mode,
             IncludesLocks = parsed.GetValue(IncludeLocks),
             Concurrency = parsed.GetResult(Concurrency) is { Implicit: false }
                 ? parsed.GetValue(Concurrency)
@@ -113,6 +121,11 @@ internal sealed class RestoreOptions
         if (result.GetValue(Missing) && result.GetValue(Replace))
         {
             return "--missing keeps the keys that the cluster has, and --replace overwrites them; give one of the two";
+        }
+
+        if (result.GetValue(Lost) && (Keys.IsGiven(result) || result.GetValue(Missing) || result.GetValue(Replace)))
+        {
+            return "--lost restores all keys that are lost, and no others; leave out the other choice of keys";
         }
 
         if (CommandArguments.KeyOrNull(result, To) is [])
@@ -131,7 +144,7 @@ internal sealed class RestoreOptions
             return "--to replaces a prefix; give --prefix too";
         }
 
-        if (IsGiven(result, Cluster) && !IsGiven(result, At))
+        if (IsGiven(result, Cluster) && !IsGiven(result, At) && !result.GetValue(Lost))
         {
             return "--cluster chooses among restore points; give --at too, such as --at latest";
         }

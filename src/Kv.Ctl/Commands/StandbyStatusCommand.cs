@@ -82,7 +82,7 @@ internal static class StandbyStatusCommand
     {
         try
         {
-            var health = new ClusterHealth(await context.SurveyAsync(cancellationToken));
+            var health = new ClusterHealth(await context.SurveyConfirmedAsync(cancellationToken));
             if (health.Findings.FirstOrDefault(StopsPromotion) is { } fault)
             {
                 return $"{fault.Text}; see 'kvctl cluster check'";

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
-using Kv.Protocol;
 
 namespace Kv.Ctl.Commands;
 
@@ -12,14 +11,8 @@ internal static class UnsafeCommands
     /// <summary>A recovered log may hold splits, and what came of them has to be recovered as well.</summary>
     private const int RoundsMax = 10;
 
-    private const string StandbyAdvice = "a standby of this cluster may have writes that a recovery loses: see 'kvctl "
-        + "standby status' there, and consider promoting it. After a recovery it halts, and keeps its data";
-
-    private const string HoleAdvice = "the ranges without a replica stay unavailable: restore a backup into a new "
-        + "cluster, and copy the other ranges there with 'kvctl export' and 'kvctl import'";
-
-    private const string SystemHoleAdvice = "region 1 has no replica left, so placement stays down, and the cluster "
-        + "cannot repair itself: copy the keys to a new cluster with 'kvctl export' and 'kvctl import'";
+    private const string StandbyAdvice = "if this cluster has a standby, that may have writes that a recovery loses: "
+        + "see 'kvctl standby status' there, and consider promoting it. It halts after a recovery, and keeps its data";
 
     private static readonly TimeSpan RoundPause = TimeSpan.FromSeconds(1);
 
@@ -27,6 +20,7 @@ internal static class UnsafeCommands
         new("unsafe", "Recovers a cluster after stores were permanently lost. May lose data.")
         {
             BuildRecover(runner),
+            LostKeyCommands.BuildOpen(runner),
         };
 
     private static Command BuildRecover(CommandRunner runner)
@@ -44,11 +38,15 @@ internal static class UnsafeCommands
             Description =
                 "Confirms that the unreachable failed stores are permanently off, and not behind a broken network.",
         };
+        var recreate = new Option<bool>("--recreate")
+        {
+            Description = "Re-creates the regions that have no replica left. Their keys count as lost until a restore.",
+        };
         var command = new Command(
             "recover",
             "Recovers every region that has lost its quorum or all intact replicas, from its best remaining replica.")
         {
-            failed, yes, dryRun, off,
+            failed, yes, dryRun, off, recreate,
         };
         command.Validators.Add(result =>
         {
@@ -62,12 +60,14 @@ internal static class UnsafeCommands
             (context.Parsed.GetValue(failed) ?? []).ToHashSet(),
             surelyOff: context.Parsed.GetValue(off),
             isDone: !context.Parsed.GetValue(dryRun),
+            recreates: context.Parsed.GetValue(recreate),
             cancellationToken));
         return command;
     }
 
     private static async Task<int> RecoverAsync(
-        CommandContext context, HashSet<ulong> lost, bool surelyOff, bool isDone, CancellationToken cancellationToken)
+        CommandContext context, HashSet<ulong> lost, bool surelyOff, bool isDone, bool recreates,
+        CancellationToken cancellationToken)
     {
         // Certificates that cannot be used are refused before any store is asked.
         await context.OpenAdministration().DisposeAsync();
@@ -93,15 +93,14 @@ internal static class UnsafeCommands
             }
         }
 
-        context.Print(AdminReports.Recovered(done, plan.Holes, isDone && plan.Steps.Count == 0));
-        if (done.Where(static step => step.IsStoppedCopy).ToArray() is { Length: > 0 } doubtful)
+        var holes = new HoleRecreation(context, recovery, plan);
+        if (isDone && recreates && plan.Steps.Count == 0)
         {
-            context.Warn(
-                $"no intact replica is left of the regions {string.Join(", ", doubtful.Select(static s => s.RegionId))}"
-                    + ": after the recovery any of their keys may be missing or outdated, even all of them. Restore "
-                    + "their ranges from a backup");
+            await holes.RunAsync(lost, surelyOff, cancellationToken);
         }
 
+        context.Print(AdminReports.Recovered(done, plan.Holes, isDone && plan.Steps.Count == 0, holes.AreRecreated));
+        WarnOfStoppedCopies(context, done);
         if (isDone && plan.Steps.Count > 0)
         {
             ulong region = plan.Steps[0].RegionId;
@@ -111,44 +110,32 @@ internal static class UnsafeCommands
                     + "command again");
         }
 
-        if (done.Count == 0)
+        if (done.Count + plan.Holes.Count == 0)
         {
-            string repair = plan.Holes.Count == 0 ? "; placement re-creates the peers of dead stores" : "";
             await context.Environment.Error.WriteLineAsync(
-                "every remaining region has a quorum: there is nothing to recover, and no store is declared lost"
-                    + repair);
+                "every remaining region has a quorum: there is nothing to recover, and no store is declared lost; "
+                    + "placement re-creates the peers of dead stores");
         }
         else
         {
             context.Warn(StandbyAdvice);
         }
 
-        ReportHoles(context, plan, isDone);
+        holes.Conclude(isDone);
         return ExitCode.Success;
 
         bool HasNotFailed(UnsafeRecoveryStep step) => !failures.ContainsKey(step.RegionId);
     }
 
-    /// <exception cref="CtlException">The recovery has left the cluster without some of its regions.</exception>
-    private static void ReportHoles(CommandContext context, UnsafeRecoveryPlan plan, bool isDone)
+    private static void WarnOfStoppedCopies(CommandContext context, List<UnsafeRecoveryStep> done)
     {
-        List<string> advice = [];
-        if (plan.Holes.Any(static hole => hole.Start.Span.SequenceEqual(KeySpace.SystemStart)))
+        if (done.Where(static step => step.IsStoppedCopy).ToArray() is { Length: > 0 } doubtful)
         {
-            advice.Add(SystemHoleAdvice);
+            context.Warn(
+                $"no intact replica is left of the regions {string.Join(", ", doubtful.Select(static s => s.RegionId))}"
+                    + ": after the recovery any of their keys may be missing or outdated, even all of them. Restore "
+                    + "their ranges from a backup");
         }
-
-        if (plan.Holes.Any(static hole => !hole.End.Span.SequenceEqual(KeySpace.SystemEnd)))
-        {
-            advice.Add(HoleAdvice);
-        }
-
-        if (isDone && advice.Count > 0)
-        {
-            throw CtlException.Failure(string.Join("; ", advice));
-        }
-
-        advice.ForEach(context.Warn);
     }
 
     /// <summary>

@@ -26,6 +26,9 @@ internal sealed record ConnectionSettings(
     /// <inheritdoc cref="KvClientOptions.IsRestore"/>
     public bool IsRestore { get; init; }
 
+    /// <inheritdoc cref="KvClientOptions.IsForLostKeys"/>
+    public bool IsForLostKeys { get; init; }
+
     /// <inheritdoc cref="KvClientOptions.AnySite"/>
     public bool AnySite { get; init; }
 
@@ -54,6 +57,7 @@ internal sealed record ConnectionSettings(
             TokenSource = Token,
             IsStandbyService = IsStandbyService,
             IsRestore = IsRestore,
+            IsForLostKeys = IsForLostKeys,
             AnySite = AnySite,
             IgnoresSites = IgnoresSites,
         };

@@ -189,7 +189,8 @@ internal static partial class AdminReports
     public static Report Recovered(
         IEnumerable<UnsafeRecoveryStep> steps,
         IEnumerable<(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)> holes,
-        bool isDone)
+        bool isDone,
+        bool areRecreated)
     {
         var regions = new ReportList(
             "regions",
@@ -211,22 +212,28 @@ internal static partial class AdminReports
                 ]);
         }
 
-        var gone = new ReportList("no_copy_left", [new("no copy left from", "start_key"), new("to", "end_key")]);
+        string heading = areRecreated ? "re-created from" : "no copy left from";
+        var gone = new ReportList("no_copy_left", [new(heading, "start_key"), new("to", "end_key")]);
         foreach ((ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) in holes)
         {
             gone.Rows.Add([InternalStart(start), InternalEnd(end)]);
         }
 
-        return new Report().Fact("recovered", "done", Cell.Of(isDone)).List(regions).List(gone);
+        Report report = new Report().Fact("recovered", "done", Cell.Of(isDone));
+        report = areRecreated ? report.Fact("re-created", "recreated", Cell.Of(true)) : report;
+        return report.List(regions).List(gone);
     }
+
+    public static Cell Bound(ReadOnlyMemory<byte> key) =>
+        key.IsEmpty ? Cell.Key(key) with { Table = OpenBound } : Cell.Key(key);
 
     private static Cell InternalStart(ReadOnlyMemory<byte> key) => key.Span[0] == KeySpace.SystemPrefix
         ? Cell.None
-        : Cell.Key(KeySpace.StartToUser(key.Span).ToArray());
+        : Bound(KeySpace.StartToUser(key.Span).ToArray());
 
     private static Cell InternalEnd(ReadOnlyMemory<byte> key) => key.Span.SequenceEqual(KeySpace.SystemEnd)
         ? Cell.None
-        : Cell.Key(KeySpace.EndToUser(key.Span).ToArray());
+        : Bound(KeySpace.EndToUser(key.Span).ToArray());
 
     private static Cell ClusterId(ulong id)
     {
@@ -235,8 +242,7 @@ internal static partial class AdminReports
     }
 
     // The system region's range is not made of the caller's keys.
-    private static Cell Bound(RegionStatus status, ReadOnlyMemory<byte> key) =>
-        status.System ? Cell.None : key.IsEmpty ? Cell.Key(key) with { Table = OpenBound } : Cell.Key(key);
+    private static Cell Bound(RegionStatus status, ReadOnlyMemory<byte> key) => status.System ? Cell.None : Bound(key);
 
     // Keys are counted only where a region is shown: none in a region with data means that nobody has estimated them.
     private static Cell KeyEstimate(RegionStatus status) =>

@@ -109,7 +109,7 @@ internal static class BackupReports
         return report;
     }
 
-    private static Cell TimeOf(BackupManifest manifest) =>
+    public static Cell TimeOf(BackupManifest manifest) =>
         Cell.Time((ulong)manifest.Date.ToUnixTimeMilliseconds()) with { Table = manifest.PointText };
 
     private static Cell ClusterOf(BackupManifest manifest) =>

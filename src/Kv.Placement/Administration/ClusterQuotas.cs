@@ -1,5 +1,6 @@
 // Owns the storage quotas, which are recorded in the system region, and their usage, which is the sum of what the
-// regions' leaders report. Invariant: no key counts twice, since a report counts only for its version of the region.
+// regions' leaders have counted. Invariants: no key counts twice, since a count holds only for its version of the
+// region; a usage falls only while every region of its prefix has a count.
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Placement.Cluster;
@@ -12,50 +13,56 @@ namespace Kv.Placement.Administration;
 
 internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Action<string> log)
 {
-    /// <summary>The time for leaders to measure and report the parts of a region that has split or merged.</summary>
-    private const int MeasuringMs = 10_000;
+    /// <summary>
+    /// A region that keeps splitting never settles, and must not leave the workers' writes unbounded.
+    /// </summary>
+    private const int SettleMsMax = 30_000;
 
-    /// <summary>Until then a prefix's usage does not fall, since its sum may lack such parts.</summary>
-    private readonly Dictionary<ByteString, Instant> _keptUntil = [];
-    private readonly Dictionary<RegionId, (ulong Version, QuotaList Usage)> _usage = [];
+    private readonly Dictionary<RegionId, (ulong Version, Dictionary<ByteString, Quota> Parts)> _counts = [];
     private QuotaList _record = new();
+    private Quota[] _recordedReached = [];
+    private Dictionary<ByteString, Instant> _unsettledSince = [];
     private Instant _now;
 
     /// <summary>With their usage. Neither the list nor its items change.</summary>
     public IReadOnlyList<Quota> All { get; private set; } = [];
 
-    /// <summary>Whether the usage has been added up since all stores have reported.</summary>
-    public bool HasUsage { get; private set; }
-
     public void Load(QuotaList record)
     {
         _record = record;
-        AddUp();
+        AddUp(All);
+    }
+
+    /// <summary>After the quotas. These stay reached until all their regions have been counted again.</summary>
+    public void LoadReached(QuotaList record)
+    {
+        _recordedReached = [.. record.Quotas];
+        AddUp(_recordedReached);
     }
 
     public void Note(RegionReport report)
     {
-        if (report is not { Leads: true, QuotaUsage.Quotas.Count: > 0 }
-            || regions.FindSame(report.Region) is not { Descriptor: { } region })
+        if (report is { Leads: true, QuotaUsage.Quotas.Count: > 0 }
+            && regions.FindSame(report.Region) is { Descriptor: { } region })
         {
-            return;
+            _counts[region.Id] =
+                (region.Epoch.Version, report.QuotaUsage.Quotas.ToDictionary(static part => part.Prefix));
         }
-
-        if (_usage.TryGetValue(region.Id, out (ulong Version, QuotaList Usage) before)
-            && before.Version != region.Epoch.Version)
-        {
-            AwaitParts(before.Usage.Quotas);
-        }
-
-        _usage[region.Id] = (region.Epoch.Version, report.QuotaUsage);
     }
 
     /// <summary>Called in each round in which all stores have reported.</summary>
     public void Refresh(Instant now)
     {
         _now = now;
-        AddUp();
-        HasUsage = true;
+        AddUp(All);
+        Quota[] reached = [.. All.Where(QuotaRules.IsReached)];
+        _unsettledSince = reached.Where(static quota => !quota.HasJobBytesMax)
+            .ToDictionary(static quota => quota.Prefix, quota => _unsettledSince.GetValueOrDefault(quota.Prefix, now));
+        if (!QuotaRules.RejectAlike(reached, _recordedReached))
+        {
+            _recordedReached = reached;
+            records.Write(PlacementRecords.ReachedQuotasKey, new QuotaList { Quotas = { reached } });
+        }
     }
 
     /// <summary>No earlier write of the record may be in progress.</summary>
@@ -90,53 +97,86 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Act
         });
     }
 
-    private void AddUp()
+    private void AddUp(IReadOnlyList<Quota> earlier)
     {
-        Quota[] quotas = [.. _record.Quotas.Select(static quota => quota.Clone())];
-        Dictionary<ByteString, Quota> byPrefix = quotas.ToDictionary(static quota => quota.Prefix);
-        foreach ((RegionId id, (ulong version, QuotaList usage)) in _usage)
+        // A count of a prefix that has no quota is not renewed, and would be outdated if the quota came back.
+        HashSet<ByteString> prefixes = [.. _record.Quotas.Select(static quota => quota.Prefix)];
+        foreach ((RegionId id, (ulong version, Dictionary<ByteString, Quota> parts)) in _counts)
         {
-            Quota[] parts = [.. usage.Quotas.Where(part => byPrefix.ContainsKey(part.Prefix))];
-            if (parts.Length == 0 || regions.Find(id)?.Descriptor.Epoch.Version != version)
+            Array.ForEach([.. parts.Keys.Where(prefix => !prefixes.Contains(prefix))], prefix => parts.Remove(prefix));
+            if (parts.Count == 0 || regions.Find(id)?.Descriptor.Epoch.Version != version)
             {
-                _usage.Remove(id);
-                AwaitParts(parts);
-                continue;
+                _counts.Remove(id);
             }
-
-            Array.ForEach(parts, part => byPrefix[part.Prefix].UsedBytes += part.UsedBytes);
         }
 
-        KeepUsage(byPrefix);
-        HashSet<ByteString> reached = [.. All.Where(QuotaRules.IsReached).Select(static quota => quota.Prefix)];
-        foreach (Quota quota in quotas.Where(quota => QuotaRules.IsReached(quota) != reached.Contains(quota.Prefix)))
+        Dictionary<ByteString, Quota> before = earlier.ToDictionary(static quota => quota.Prefix);
+        All = [.. _record.Quotas.Select(limit => SumOf(limit, before.GetValueOrDefault(limit.Prefix)))];
+        foreach (Quota quota in All)
         {
-            log($"{QuotaRules.Describe(quota)}: writes {(QuotaRules.IsReached(quota) ? "are rejected" : "resume")}");
-        }
-
-        All = quotas;
-    }
-
-    private void AwaitParts(IEnumerable<Quota> outdated)
-    {
-        foreach (Quota part in outdated.Where(part => All.Any(quota => quota.Prefix == part.Prefix)))
-        {
-            _keptUntil[part.Prefix] = _now.PlusMs(MeasuringMs);
+            bool wasReached = before.TryGetValue(quota.Prefix, out Quota? old) && QuotaRules.IsReached(old);
+            if (QuotaRules.IsReached(quota) != wasReached)
+            {
+                log($"{QuotaRules.Describe(quota)}: writes {(wasReached ? "resume" : "are rejected")}");
+            }
         }
     }
 
-    private void KeepUsage(Dictionary<ByteString, Quota> sums)
+    private Quota SumOf(Quota limit, Quota? before)
     {
-        foreach (Quota before in All.Where(quota => _keptUntil.ContainsKey(quota.Prefix)))
+        Quota sum = limit.Clone();
+        Quota?[] parts = [.. PartsOf(limit.Prefix)];
+        foreach (Quota part in parts.OfType<Quota>())
         {
-            if (_now < _keptUntil[before.Prefix] && sums.TryGetValue(before.Prefix, out Quota? sum))
+            sum.UsedBytes += part.UsedBytes;
+            sum.JobBytes += part.JobBytes;
+        }
+
+        if (before is not null && parts.Contains(null))
+        {
+            sum.UsedBytes = Math.Max(sum.UsedBytes, before.UsedBytes);
+            sum.JobBytes = Math.Max(sum.JobBytes, before.JobBytes);
+        }
+
+        if (!QuotaRules.IsReached(sum))
+        {
+            return sum;
+        }
+
+        if (before is { HasJobBytesMax: true } && before.BytesMax == sum.BytesMax)
+        {
+            sum.JobBytesMax = before.JobBytesMax;
+        }
+        else if (parts.All(static part => part is { IsSettled: true })
+            || _now.MsSince(_unsettledSince.GetValueOrDefault(sum.Prefix, _now)) >= SettleMsMax)
+        {
+            ulong highest = (ulong)parts.Sum(static part => (long)(part?.JobBytesMax ?? 0));
+            sum.JobBytesMax = QuotaRules.JobBytesMaxFor(Math.Max(sum.JobBytes, highest));
+        }
+
+        return sum;
+    }
+
+    /// <summary>The count of each region of the prefix; null = a region has none, or is not known.</summary>
+    private IEnumerable<Quota?> PartsOf(ByteString prefix)
+    {
+        byte[] next = KeySpace.ToInternal(prefix.Span);
+        byte[] end = KeyOrder.PrefixEnd(next)!;
+        foreach (RegionDescriptor region in regions.From(next).Select(static entry => entry.Descriptor)
+            .TakeWhile(region => KeyOrder.Instance.Compare(region.Start, end) < 0))
+        {
+            if (!region.Contains(next))
             {
-                sum.UsedBytes = Math.Max(sum.UsedBytes, before.UsedBytes);
+                yield return null;
             }
-            else
-            {
-                _keptUntil.Remove(before.Prefix);
-            }
+
+            yield return _counts.GetValueOrDefault(region.Id).Parts?.GetValueOrDefault(prefix);
+            next = region.End;
+        }
+
+        if (KeyOrder.Instance.Compare(next, end) < 0)
+        {
+            yield return null;
         }
     }
 }

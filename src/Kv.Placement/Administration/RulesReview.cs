@@ -18,7 +18,7 @@ internal sealed class RulesReview(Leadership lead)
     {
         Dictionary<StoreId, StoreView> stores = lead.Stores.All.ToDictionary(
             static store => store.Id, store => Place(store, rules));
-        var check = new RulesCheck();
+        var check = new RulesCheck { IsIncomplete = !lead.Liveness.CheckComplete() || lead.Regions.HasGap() };
         var plan = new PeerPlan(new ClusterView([.. stores.Values], []));
         var repair = new PeerRepair(plan, lead.Options.VotersPerRegion);
         foreach (RegionEntry region in lead.Regions.All.Take(RegionsMax))
@@ -47,21 +47,30 @@ internal sealed class RulesReview(Leadership lead)
     {
         check.Regions++;
         RegionView view = lead.Views.Of(region);
-        if (view.Planned is not null)
-        {
-            // A new peer that is still a learner neither counts nor is in the way.
-            view = view with { Peers = [.. view.Peers.Where(static peer => peer.Voter)] };
-        }
 
-        PeerFinding finding = repair.Check(view);
-        check.SharedPlace += finding.Why.Reason == Reason.PlaceShared ? 1u : 0;
-        check.Unavoidable += finding.Blocked?.Reason == Reason.NoPlaceApart ? 1u : 0;
-        check.Misplaced += finding.Why.Reason == Reason.LabelMissing ? 1u : 0;
+        // During a move, a new learner and a voter that is being swapped out neither count nor are in the way.
+        bool Stays(PeerView peer) => region.Descriptor.PeerOn(peer.Store)?.Role switch
+        {
+            PeerRole.Learner => view.Planned is null,
+            PeerRole.LeavingVoter or PeerRole.DemotingVoter => false,
+            _ => true,
+        };
+
+        view = view with { Peers = [.. view.Peers.Where(Stays)] };
+        PeerFinding spread = repair.CheckSpread(view);
+        Why? shared = spread.Why.Reason == Reason.PlaceShared ? spread.Why : null;
+        Why? misplaced = view.Peers.Select(peer => stores.GetValueOrDefault(peer.Store))
+            .FirstOrDefault(static store => store?.Lacks is not null) is { } unlabelled
+            ? new Why(Reason.LabelMissing) { Store = unlabelled.Id, Name = unlabelled.Lacks }
+            : null;
+        check.SharedPlace += shared is null ? 0 : 1u;
+        check.Unavoidable += spread.Blocked?.Reason == Reason.NoPlaceApart ? 1u : 0;
+        check.Misplaced += misplaced is null ? 0 : 1u;
         check.LeadersElsewhere +=
             stores.GetValueOrDefault(region.LeaderStore) is { LeadersPreferred: false } ? 1u : 0;
-        if (finding.Why.Reason is Reason.PlaceShared or Reason.LabelMissing && check.Examples.Count < ExamplesMax)
+        if ((misplaced ?? shared) is { } why && check.Examples.Count < ExamplesMax)
         {
-            check.Examples.Add($"region {region.Descriptor.Id}: {finding.Why}");
+            check.Examples.Add($"region {region.Descriptor.Id}: {why}");
         }
     }
 

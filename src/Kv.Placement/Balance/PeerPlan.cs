@@ -12,7 +12,7 @@ public sealed class PeerPlan
     private readonly Dictionary<StoreId, PlannedStore> _stores = [];
     private readonly HashSet<RegionId> _moved = [];
     private readonly List<PeerMove> _decided = [];
-    private readonly bool _isAnyDown;
+    private readonly bool _isAnyAway;
 
     public PeerPlan(IClusterView view)
     {
@@ -22,7 +22,7 @@ public sealed class PeerPlan
         {
             var planned = new PlannedStore(store, view.ShareOf(store.Id));
             _stores.Add(store.Id, planned);
-            _isAnyDown |= store.Down;
+            _isAnyAway |= store.Down || !store.Up;
             if (store.IsEligible)
             {
                 Eligible.Add(planned);
@@ -50,9 +50,13 @@ public sealed class PeerPlan
 
     internal bool IsLost(PeerView peer) => peer.Stopped is not null || Find(peer.Store) is not { View.Down: false };
 
-    /// <summary>Whether balancing may move a peer of the region. One that has lost a peer is repaired first.</summary>
+    /// <summary>
+    /// Whether balancing may move a peer of the region. One with a peer on a store that is not up has no voter to
+    /// spare, and may need a repair soon.
+    /// </summary>
     internal bool MayBalance(RegionView region) => region.Movable && !_moved.Contains(region.Id)
-        && !region.Peers.Any(peer => peer.Stopped is not null || (_isAnyDown && IsLost(peer)));
+        && !region.Peers.Any(peer => peer.Stopped is not null
+            || (_isAnyAway && Find(peer.Store) is not { View: { Up: true, Down: false } }));
 
     internal void Add(PeerMove move, RegionView region)
     {

@@ -19,6 +19,20 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
         return finding;
     }
 
+    /// <summary>Checks only whether its voters are apart, whatever else the region needs.</summary>
+    public PeerFinding CheckSpread(RegionView region)
+    {
+        int voters = region.Peers.Count(static peer => peer.Voter);
+        long closeness = plan.Locations.Closeness(region, default, null);
+
+        // The removal of a surplus voter needs no place.
+        bool isUnavoidable = voters <= votersWanted && closeness <= plan.Locations.LeastCloseness(voters);
+        return closeness == 0
+            ? new PeerFinding(new Why(Reason.PeersInPlace))
+            : new PeerFinding(
+                plan.Locations.WhyShared(region), Blocked: isUnavoidable ? new(Reason.NoPlaceApart) : null);
+    }
+
     /// <summary>Whether the region's next move would take the room of others.</summary>
     public bool IsUrgent(RegionView region) => region.Peers.Any(plan.IsLost)
         || region.Peers.Count(static peer => peer.Voter) < votersWanted || WhyUnwritable(region) is not null;

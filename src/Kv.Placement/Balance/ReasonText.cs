@@ -51,7 +51,7 @@ public static class ReasonText
         Reason.TooBusy => $"it has {why.Count} requests per second, more than {why.Of}",
         Reason.TooHot =>
             $"region {why.Region} has {why.Count} requests per second, too many for any one store: {why.Of} are even",
-        Reason.TooSmall => $"it has {why.Count} bytes, less than the minimum of {why.Of} for this change",
+        Reason.TooSmall => $"it has {why.Count} bytes, and regions below {why.Of} are merged with a neighbor",
         Reason.Asked => "asked for by an administrator",
         Reason.AskedMerge => $"it is being merged into region {why.Region}",
         Reason.Resumed => $"it was begun before placement moved here: {why.Name}",

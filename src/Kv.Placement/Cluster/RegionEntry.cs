@@ -33,6 +33,9 @@ internal sealed class RegionEntry(RegionDescriptor descriptor, Instant now)
 
     public bool Asleep { get; private set; }
 
+    /// <summary>Whether it was re-created, and waits for a restore.</summary>
+    public bool IsLost { get; private set; }
+
     public ulong RequestsPerSecond { get; private set; }
 
     /// <summary>The writes among <see cref="RequestsPerSecond"/>.</summary>
@@ -106,7 +109,8 @@ internal sealed class RegionEntry(RegionDescriptor descriptor, Instant now)
 
     /// <summary>By <see cref="RegionMap"/> alone. What the leader reports, except for the load.</summary>
     public void SetState(RegionReport report) =>
-        (Keys, Asleep, Committed, Applied) = (report.Keys, report.Asleep, report.Committed, report.Applied);
+        (Keys, Asleep, Committed, Applied, IsLost) =
+            (report.Keys, report.Asleep, report.Committed, report.Applied, report.IsLost);
 
     /// <summary>By <see cref="RegionMap"/> alone.</summary>
     public void SetApplied(StoreId store, ulong index)

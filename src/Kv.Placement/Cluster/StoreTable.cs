@@ -28,11 +28,14 @@ internal sealed class StoreTable(Leadership lead)
 
     public ulong ListNumber { get; private set; } = 1;
 
-    /// <summary>The voters that each region would have without unsafe recoveries; 0 = there was none.</summary>
-    /// <remarks>A recovery takes its lost stores out of the regions before a round has recorded them as lost.</remarks>
-    public int VotersMin => _lostCount > 0 || All.Any(store => store.Record.Lost || lead.Driver.State.IsLost(store.Id))
-        ? Math.Min(lead.Options.VotersPerRegion, _stores.Count + _lostCount)
-        : 0;
+    /// <summary>Whether an unsafe recovery has gone on without some store.</summary>
+    public bool HasLostStores =>
+        _lostCount > 0 || All.Any(store => store.Record.Lost || lead.Driver.State.IsLost(store.Id));
+
+    /// <summary>
+    /// A region with fewer voters lacks some. Stores that were declared lost count until others join.
+    /// </summary>
+    public int VotersMin => Math.Min(lead.Options.VotersPerRegion, _stores.Count + _lostCount);
 
     /// <summary>The same store with another incarnation.</summary>
     public static StoreInfo At(StoreInfo store, ulong incarnation)

@@ -87,7 +87,7 @@ internal sealed class GivenUpStores(Leadership lead)
         }
 
         int count = predecessors.Sum(old => lead.Regions.HoldingOf(old.Id).Held.Count);
-        if (lead.Stores.VotersMin is > 0 and int votersMin)
+        if (lead.Stores.VotersMin is var votersMin && lead.Stores.HasLostStores)
         {
             count += lead.Regions.All.Count(region => LacksVoter(region.Descriptor, store.Id, votersMin));
         }

@@ -1,3 +1,4 @@
+using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
@@ -9,9 +10,6 @@ namespace Kv.Placement.Driver;
 /// </summary>
 internal sealed class IdAllocator(Leadership lead)
 {
-    /// <summary>An unsafe recovery may lose the newest blocks, so ids continue far above them.</summary>
-    private const ulong IdsPerRecovery = 1_000_000_000;
-
     private readonly Queue<(uint Count, Action<ulong?> Done)> _requests = new();
 
     /// <summary>End of the newest block proposed.</summary>
@@ -84,7 +82,7 @@ internal sealed class IdAllocator(Leadership lead)
 
         _isBlockAsked = true;
         ulong first = Math.Max(_blockEnd, lead.Driver.HighestId + 1);
-        first = Math.Max(first, checked(lead.Driver.State.RecoveryCount * IdsPerRecovery));
+        first = Math.Max(first, checked(lead.Driver.State.RecoveryCount * Epoch.IdsPerRecovery));
 
         // A split into many regions may need more ids than a block usually has.
         ulong count = Math.Max(lead.Options.IdBlockCount, _requests.Peek().Count);

@@ -79,7 +79,7 @@ internal sealed class Joins(Leadership lead)
     /// (System region law). The only store is the one that runs placement. After an unsafe recovery a join is a repair.
     /// </summary>
     private string? WhyNotGrow() =>
-        lead.Driver.Started.BootstrapsAloneBy is { } setting && lead.Stores is { All.Count: 1, VotersMin: 0 }
+        lead.Driver.Started.BootstrapsAloneBy is { } setting && lead.Stores is { All.Count: 1, HasLostStores: false }
             ? $"its only store, at {lead.Stores.All.First().Info.PeerAddress}, runs with {setting}, and would "
                 + "bootstrap a second cluster if it lost its directory: restart that store with cluster.founding=wait "
                 + "and without cluster.adminTokenFile, and then start this one again"

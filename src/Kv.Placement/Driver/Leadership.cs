@@ -194,6 +194,10 @@ internal sealed class Leadership
         {
             Quotas.Load(QuotaList.Parser.ParseFrom(value));
         }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.ReachedQuotasKey))
+        {
+            Quotas.LoadReached(QuotaList.Parser.ParseFrom(value));
+        }
         else if (key.AsSpan().StartsWith(PlacementRecords.OperatorPrefix))
         {
             Operators.Load(OperatorRecord.Parser.ParseFrom(value));

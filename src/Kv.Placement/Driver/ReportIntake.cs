@@ -268,7 +268,6 @@ internal sealed class ReportIntake(Leadership lead)
             UnreplacedPeers = (uint)lead.GivenUp.UnreplacedBy(store),
             VotersMin = (uint)lead.Stores.VotersMin,
             Quotas = { lead.Quotas.All },
-            LacksQuotaUsage = lead.Quotas is { HasUsage: false, All.Count: > 0 },
         };
         orders.LeftRegions.AddRange(FindLeft(store.Id, report));
         if (store.StoreListSent != lead.Stores.ListNumber || report.Full)

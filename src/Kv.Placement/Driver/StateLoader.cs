@@ -7,7 +7,7 @@ namespace Kv.Placement.Driver;
 
 /// <summary>
 /// Reads the replicated state when a leadership begins. In a new cluster there is none: then the founding plan is
-/// written first.
+/// written first. After the loss of region 1, what this store knows takes the plan's place.
 /// </summary>
 internal sealed class StateLoader(Leadership lead)
 {
@@ -60,7 +60,8 @@ internal sealed class StateLoader(Leadership lead)
 
     private void WriteSeed()
     {
-        if (lead.Driver.Seed is not { } seed)
+        IPlacementState state = lead.Driver.State;
+        if ((state.RecoveryCount > 0 ? state.SeedAfterLoss : lead.Driver.Seed) is not { } seed)
         {
             lead.Driver.Log.LogError("the system region is empty, and this store did not bootstrap the cluster");
             RetryDue = lead.Now.PlusMs(lead.Options.StoreLeaseMs);

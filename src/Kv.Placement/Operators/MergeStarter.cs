@@ -35,6 +35,11 @@ internal sealed class MergeStarter(Leadership lead)
     {
         foreach (RegionDescriptor region in (RegionDescriptor[])[target, source])
         {
+            if (lead.Regions.Find(region.Id) is { IsLost: true })
+            {
+                return $"the keys of region {region.Id} are lost";
+            }
+
             foreach (PeerDescriptor peer in region.Peers)
             {
                 if (lead.Liveness.WhyStopped(peer.Id) is { } stopped)

@@ -32,7 +32,8 @@ public static class RequestNeeds
             new Need(AccessRight.Read, request.ViewPage.StartKey, request.ViewPage.EndKey),
         (Request.CommandOneofCase.Routes or Request.CommandOneofCase.MultiGet or Request.CommandOneofCase.Write, 0) =>
             new Need(AccessRight.Any),
-        (Request.CommandOneofCase.WriteMode, 0) when !IsUpgrade(request.WriteMode) => new Need(AccessRight.Admin),
+        (Request.CommandOneofCase.WriteMode, 0) when request.OpensLostKeys || !IsUpgrade(request.WriteMode) =>
+            new Need(AccessRight.Admin),
         (Request.CommandOneofCase.WriteMode, 0) => WriteAll,
         (Request.CommandOneofCase.WriteMode, 1) => new Need(AccessRight.Monitor),
         (_, 0) => new Need(Need.NoRule),

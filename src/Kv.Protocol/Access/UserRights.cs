@@ -48,6 +48,11 @@ public sealed class UserRights
             }
         }
 
+        if (request.ForLostKeys && !IsAdmin)
+        {
+            return new Need(AccessRight.Admin);
+        }
+
         return request.FromStandbyService && !Allows(RequestNeeds.WriteAll) ? RequestNeeds.WriteAll : null;
     }
 

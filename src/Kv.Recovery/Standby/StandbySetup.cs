@@ -58,8 +58,8 @@ internal sealed class StandbySetup(
             return plan with { Revision = raised };
         }
 
-        ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
-        ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
+        ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, LowestOf(own), cancellationToken);
+        ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, LowestOf(primary), cancellationToken);
         bool isNewer = RaisedRevisions.IsRaisedLater(before, other);
         RequireReplaceable(state, row, isPrimaryEmpty: primaryRow is null, isNewer);
         return plan with
@@ -95,6 +95,10 @@ internal sealed class StandbySetup(
 
     private static RecoveryException ChangedMeanwhile() =>
         RecoveryException.Failure("another init or a promotion has changed the cluster meanwhile; try again");
+
+    /// <summary>A promotion or restore raises all regions. The recovery of a lost one raises only that.</summary>
+    private static ulong LowestOf(KvCursor cursor) =>
+        cursor.Revisions.Within(KeyInterval.All).Min(static span => span.Revision);
 
     private static ulong HighestOf(KvCursor cursor) =>
         cursor.Revisions.Within(KeyInterval.All).Max(static span => span.Revision);

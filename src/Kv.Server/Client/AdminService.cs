@@ -297,11 +297,7 @@ internal sealed class AdminService(
     public override async Task<UnsafeRecoverResponse> UnsafeRecover(
         UnsafeRecoverRequest request, ServerCallContext context)
     {
-        if (request.RegionId == 0 || request.StartKey.Span.SequenceCompareTo(request.EndKey.Span) >= 0)
-        {
-            throw Refusal.Of(StatusCode.InvalidArgument, "name a region and a range that holds keys");
-        }
-
+        await RecoveryRequests.PrepareAsync(request, Serving().Placement, context.CancellationToken);
         var source = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Store.Recover(request, refusal => source.TrySetResult(refusal));
         return await source.Task.WaitAsync(context.CancellationToken) is { } refusal

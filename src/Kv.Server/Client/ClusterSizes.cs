@@ -64,6 +64,12 @@ internal sealed class ClusterSizes(KvClientOptions options, Func<Task<ClusterSur
         LocalStore store, PrefixSizesRequest request, CancellationToken cancellationToken)
     {
         request.Separator = request.Separator.IsEmpty ? ByteString.CopyFromUtf8("/") : request.Separator;
+        if (request.Regions.Keys.FirstOrDefault(region => store.IsLost(new Base.RegionId(region))) is > 0 and var lost)
+        {
+            throw Refusal.Of(
+                StatusCode.DataLoss, $"the keys of region {lost} were lost; other prefixes can still be measured");
+        }
+
         await _measuring.WaitAsync(cancellationToken);
         try
         {

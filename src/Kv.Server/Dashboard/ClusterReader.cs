@@ -12,12 +12,11 @@ namespace Kv.Server.Dashboard;
 /// Asks the cluster for the dashboard, as kvctl would. What needs placement is left out while there is none. All
 /// viewers share one reading, so their number does not load the other stores.
 /// </summary>
-internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
+internal sealed class ClusterReader(KvClientOptions options, Func<ulong> ownStore) : IAsyncDisposable
 {
     private const int HotRegionsMax = 1_000;
 
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(900);
-    private static readonly TimeSpan SecondLookAfter = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StorePatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PlacementPatience = TimeSpan.FromSeconds(1);
 
@@ -118,13 +117,8 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         Task<OperatorListResponse?> operators = TryAsync(_placement.Value.OperatorListAsync(ended: false));
         Task<ClusterStatusResponse?> listed = TryAsync(_placement.Value.ClusterStatusAsync());
         await Task.WhenAll(hot, operators, listed);
-        ClusterSurvey survey = await SurveyAsync();
-        if (await ComputeAsync(() => new ClusterHealth(survey).MayBeTransient))
-        {
-            await Task.Delay(SecondLookAfter, options.Clock);
-            survey = await SurveyAsync();
-        }
-
+        ClusterSurvey survey = await ClusterSurvey.TakeConfirmedAsync(
+            SurveyAsync, pause => Task.Delay(pause, options.Clock), ComputeAsync);
         ClusterStatusResponse? status = await listed;
         IEnumerable<StoreStatus> known = status?.Stores ?? [];
         StoreRow[] stores = await Task.WhenAll(survey.Stores.Select(async store => StoreRow.Of(
@@ -141,6 +135,7 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
             return JsonSerializer.SerializeToUtf8Bytes(
                 page with
                 {
+                    ServedBy = ownStore(),
                     LastBackupUnixMs = status?.LastBackupUnixMs,
                     StandbyUnixMs = status?.Standby?.ReceivedUnixMs
                 },

@@ -30,6 +30,9 @@ internal sealed record ClusterPage(
     public IEnumerable<CallerRate> Callers =>
         CallerRanking.Of(Stores.SelectMany(static store => store.Diagnostics?.Callers?.Busiest ?? [])).Take(CallersMax);
 
+    /// <summary>The store that serves the page.</summary>
+    public ulong ServedBy { get; init; }
+
     /// <summary>Of the buckets of samples, in seconds.</summary>
     public IReadOnlyList<double> Bounds { get; } = MetricsCollector.Bounds;
 
@@ -109,7 +112,11 @@ internal sealed record StoreRow(
     }
 }
 
-internal sealed record SizesPage(IReadOnlyList<SizeRow> Levels, ulong Bytes, string Problem);
+internal sealed record SizesPage(IReadOnlyList<SizeRow> Levels, ulong Bytes, string Problem)
+{
+    /// <summary>How long ago the measurement began.</summary>
+    public long AgeMs { get; init; }
+}
 
 internal sealed record SizeRow(string Prefix, ulong Bytes, ulong DiskBytes);
 
@@ -131,9 +138,17 @@ internal sealed record RegionRow(ulong Id, string Start, string End, ulong Leade
             load?.RequestsPerSecond ?? 0);
     }
 
-    public static string Hex(ByteString key) => key.Length > KeyBytesShownMax
-        ? Convert.ToHexStringLower(key.Span[..KeyBytesShownMax]) + "…"
-        : Convert.ToHexStringLower(key.Span);
+    /// <summary>A long key is cut before a character of UTF-8, so that text stays text.</summary>
+    public static string Hex(ByteString key)
+    {
+        if (key.Length <= KeyBytesShownMax)
+        {
+            return Convert.ToHexStringLower(key.Span);
+        }
+
+        int back = key.Span.Slice(KeyBytesShownMax - 3, 4).LastIndexOfAnyExceptInRange((byte)0x80, (byte)0xBF);
+        return Convert.ToHexStringLower(key.Span[..(back < 0 ? KeyBytesShownMax : KeyBytesShownMax - 3 + back)]) + "…";
+    }
 }
 
 internal sealed record RegionDetail(

@@ -31,9 +31,12 @@ internal sealed class SizesReader(ClusterSizes sizes, TimeProvider clock)
                 (_last, _lastAt) = (AskAsync(), clock.GetTimestamp());
             }
 
-            return _last;
+            return WithAgeAsync(_last, _lastAt);
         }
     }
+
+    private async Task<SizesPage> WithAgeAsync(Task<SizesPage> page, long began) =>
+        await page with { AgeMs = (long)clock.GetElapsedTime(began).TotalMilliseconds };
 
     private async Task<SizesPage> AskAsync()
     {

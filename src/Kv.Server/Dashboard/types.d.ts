@@ -3,7 +3,8 @@ interface Cluster {
   unixMs: number;
   id: string;
   state: string;
-  findings: { severity: string; text: string; next: string }[];
+  servedBy: number;
+  findings: { severity: string; kind: string; text: string; next: string }[];
   bounds: number[];
   lastBackupUnixMs: number | null;
   standbyUnixMs: number | null;
@@ -14,7 +15,7 @@ interface Cluster {
 }
 
 interface Store {
-  info: { id: number; clientAddress: string; version: string; labels: Record<string, string> };
+  info: { id: number; clientAddress: string; httpAddress: string; version: string; labels: Record<string, string> };
   state: string;
   responds: boolean;
   troubles: string[];
@@ -62,6 +63,7 @@ interface Sizes {
   levels: { prefix: string; bytes: number; diskBytes: number }[];
   bytes: number;
   problem: string;
+  ageMs: number;
 }
 
 interface SlowRequest {

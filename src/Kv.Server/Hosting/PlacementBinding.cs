@@ -10,7 +10,7 @@ namespace Kv.Server.Hosting;
 /// <summary>
 /// Binds placement to the store it runs beside: its state to the system region, its orders and reports to the loops.
 /// </summary>
-internal sealed class PlacementBinding : IPlacementState, IPlacementOutbox, ISystemRegionListener
+internal sealed class PlacementBinding(StoreContext context) : IPlacementState, IPlacementOutbox, ISystemRegionListener
 {
     // Set once, before any loop runs: store and driver need each other.
     private LocalStore? _store;
@@ -32,6 +32,10 @@ internal sealed class PlacementBinding : IPlacementState, IPlacementOutbox, ISys
     public bool IsLost(StoreId store) => _store!.IsLost(store);
 
     public ulong RecoveryCount => _store!.SystemRecoveryCount;
+
+    public PlacementSeed SeedAfterLoss => new(
+        context.Cluster, [context.Self, .. _store!.OtherStores()], NextId: 0, (ulong)context.Options.LeaseMs,
+        (ulong)context.Options.LeaseDriftMs, ProtocolInForce);
 
     public uint ProtocolInForce => _store!.Protocol.Current;
 

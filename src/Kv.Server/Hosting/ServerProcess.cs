@@ -197,7 +197,8 @@ internal sealed class ServerProcess : IDisposable
             Store.Sharing.TrafficTable.Interval, Store.Sharing.TrafficTable.Interval);
         var diagnostics = new StoreDiagnostics(
             _options, status, metrics, collector, new ShareUsage(_admissions), _loggers, requests, history);
-        await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
+        await using var cluster = new ClusterReader(
+            StoreClient.OptionsOf(_options, _access.Token), () => _serving?.Identity.Self.Id ?? 0);
         await using StoreAccess access = _access;
         var listeners = new Listeners(_tls, collector);
         int? code = null;

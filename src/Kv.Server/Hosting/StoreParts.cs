@@ -24,7 +24,7 @@ internal sealed class StoreParts
         IFoundingPeer peers, ILoggerFactory loggers)
     {
         Identity = new StoreIdentity(context.Cluster, context.Self, context.Protocol);
-        var binding = new PlacementBinding();
+        var binding = new PlacementBinding(context);
         Store = LocalStore.Open(context with { SystemListener = binding });
         FoundingRecord founding = meta.Load();
         Placement = new PlacementDriver(

@@ -64,7 +64,11 @@ internal sealed class HttpEndpoints(
         if (!isOpen && (call.User.Admit("http", new Need(AccessRight.Monitor)) ?? error) is { } rejection)
         {
             var failure = GatewayException.From(rejection);
-            http.Response.Headers.WWWAuthenticate = "Basic realm=\"KvStore: the password is your token\"";
+
+            // A browser would keep the dashboard's request waiting behind its dialog, and the data on the screen.
+            http.Response.Headers.WWWAuthenticate = http.Request.Headers.ContainsKey("Kv-Dashboard")
+                ? "Bearer"
+                : "Basic realm=\"KvStore: the password is your token\"";
             http.Response.Headers.RetryAfter = failure.Kind == Failure.Limited ? "1" : null;
             return WriteAsync(http, failure.Status.Http, Plain, failure.Message + "\n");
         }

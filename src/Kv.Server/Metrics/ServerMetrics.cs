@@ -57,6 +57,7 @@ internal sealed class ServerMetrics
         Gauge("kv.regions.read.only", static s => s.ReadOnlyCount, "Replicas on this store that reject writes.");
         Gauge("kv.regions.maintenance", static s => s.MaintenanceCount, "Those that are read-only for maintenance.");
         Gauge("kv.regions.demoted", static s => s.DemotedCount, "Those that belong to a former primary.");
+        Gauge("kv.regions.lost", static s => s.LostCount, "Replicas of regions whose keys are lost, until a restore.");
         Gauge("kv.regions.stopped", static s => s.Stopped.Count,
             "Replicas on this store that are stopped or quarantined.");
         Counter("kv.regions.split", static s => s.SplitCount, "Replicas that splits created on this store.");

@@ -189,6 +189,6 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
     private static RegionError ErrorOf(KvDataDamagedException damaged, string message) => new()
     {
         Message = message,
-        NotReady = new NotReady { DataDamaged = new DataDamaged { StoreId = damaged.StoreId } },
+        NotReady = new NotReady { DataDamaged = new() { StoreId = damaged.StoreId, IsLost = damaged.IsLost } },
     };
 }

@@ -110,6 +110,7 @@ internal sealed class ApplyBatch(
         if (family == ColumnFamily.Data && Writer is not null)
         {
             Writer.Changes?.OnDelete(key, this);
+            Writer.Handle.Quotas?.OnDelete(key);
             HintDelete(Writer.Handle, key, end: default);
             Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, null);
         }
@@ -129,6 +130,7 @@ internal sealed class ApplyBatch(
         if (family == ColumnFamily.Data && Writer is not null)
         {
             Writer.Changes?.OnDeleteRange(start, end);
+            Writer.Handle.Quotas?.OnDeleteRange(start, end);
             HintDelete(Writer.Handle, start, end);
             Observer?.Invoke(Writer.State.Revision, start.ToArray(), end.ToArray(), null);
         }
@@ -258,6 +260,7 @@ internal sealed class ApplyBatch(
         if (Writer is not null)
         {
             Writer.Changes?.OnPut(key, stored, bytesMax);
+            Writer.Handle.Quotas?.OnPut(key, stored.Length);
             Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, stored.ToArray());
         }
     }

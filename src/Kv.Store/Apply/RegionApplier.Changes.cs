@@ -82,9 +82,9 @@ internal sealed partial class RegionApplier
         RegionDescriptor region = Handle.Descriptor;
         byte[] from = region.Start.AsSpan().SequenceCompareTo(start) < 0 ? start : region.Start;
         byte[] to = region.End.AsSpan().SequenceCompareTo(end) > 0 ? end : region.End;
-        if (StoppedBy is not null || Removal != LogIndex.Zero || from.AsSpan().SequenceCompareTo(to) >= 0)
+        if (StoppedBy is not null || from.AsSpan().SequenceCompareTo(to) >= 0)
         {
-            string why = StoppedBy ?? "its log takes the peer out of the region, or others hold all of its range";
+            string why = StoppedBy ?? "others hold all of its range";
             return new RecoveryChange { Before = region, Region = region, Refusal = why };
         }
 
@@ -93,6 +93,9 @@ internal sealed partial class RegionApplier
             region.Epoch.ConfVersion + Epoch.RecoveryStep, region.Epoch.Version + (isWhole ? 0UL : 1UL));
         PeerDescriptor self = region.PeerOf(Handle.Self)!.Value with { Role = Kv.Protocol.V1.PeerRole.Voter };
         var next = new RegionDescriptor(region.Id, from, to, epoch, [self]);
+
+        // An entry that removes this peer was made for the old membership, and so is rejected from now on.
+        Removal = LogIndex.Zero;
 
         // Revision law: above whatever was lost.
         _state = _state with { Revision = _state.Revision + (1UL << 32), Kept = default };

@@ -25,7 +25,7 @@ internal sealed partial class RegionApplier
 
     public const ulong FloorStep = 1_000_000;
 
-    public const int PrefetchedBytesBefore = 448;
+    public const int PrefetchedBytesBefore = 512;
 
     private readonly long _outcomeBytesMax;
     private readonly ulong _outcomeAge;
@@ -111,6 +111,7 @@ internal sealed partial class RegionApplier
         }
 
         Handle.Site = _state.Site;
+        Handle.Revision = _state.Revision;
         Handle.SetApplied(_state.Index, _state.Term);
     }
 

@@ -43,6 +43,7 @@ internal static class RegionOrders
             Revision = Math.Max(state.Revision, least) + 1,
             Site = command switch
             {
+                { OpensLostKeys: true } => SiteStates.Opened(state.Site),
                 { SetWriteMode: { } mode } =>
                     SiteStates.WithMode(state.Site, mode, command.RecordsPromotion ? time : 0),
                 { OpenView.Standby: { } view } => SiteStates.WithView(state.Site, view),

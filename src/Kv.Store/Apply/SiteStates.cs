@@ -37,8 +37,11 @@ internal static class SiteStates
     {
         WriteMode? newer = WriteModes.Newer(site?.Mode, mode);
         bool isPromotion = !WriteModes.HaveSameStanding(site?.Mode ?? new WriteMode(), newer ?? new WriteMode());
-        return Of(newer, site?.Standbys ?? [], Math.Max(site?.PromotedAt ?? 0, isPromotion ? promotedAt : 0));
+        promotedAt = Math.Max(site?.PromotedAt ?? 0, isPromotion ? promotedAt : 0);
+        return Of(newer, site?.Standbys ?? [], promotedAt, site?.IsLost == true);
     }
+
+    public static SiteState? Opened(SiteState? site) => site is null ? null : new SiteState(site) { IsLost = false };
 
     /// <summary>A region that has lost the previous view keeps its stamp, so that every later view shows the loss.
     /// </summary>
@@ -52,7 +55,8 @@ internal static class SiteStates
 
         var newest = new StandbyView { StandbyId = view.StandbyId, Stamp = Math.Max(known, view.Stamp) };
         IEnumerable<StandbyView> others = site?.Standbys.Where(one => one.StandbyId != view.StandbyId) ?? [];
-        return Of(site?.Mode, [newest, .. others.Take(StandbysMax - 1)], site?.PromotedAt ?? 0);
+        return Of(
+            site?.Mode, [newest, .. others.Take(StandbysMax - 1)], site?.PromotedAt ?? 0, site?.IsLost == true);
     }
 
     /// <summary>A merged region has the newer mode, and only those views that both sides had.</summary>
@@ -61,16 +65,17 @@ internal static class SiteStates
         IEnumerable<StandbyView> common = (target?.Standbys ?? [])
             .Select(one => new StandbyView(one) { Stamp = Math.Min(one.Stamp, StampOf(source, one.StandbyId)) });
         ulong promotedAt = Math.Max(target?.PromotedAt ?? 0, source?.PromotedAt ?? 0);
-        return Of(WriteModes.Newer(target?.Mode, source?.Mode), [.. common], promotedAt);
+        bool isLost = target?.IsLost == true || source?.IsLost == true;
+        return Of(WriteModes.Newer(target?.Mode, source?.Mode), [.. common], promotedAt, isLost);
     }
 
     public static ulong StampOf(SiteState? site, ulong standbyId) =>
         site?.Standbys.FirstOrDefault(one => one.StandbyId == standbyId)?.Stamp ?? 0;
 
-    private static SiteState? Of(WriteMode? mode, IReadOnlyList<StandbyView> standbys, ulong promotedAt) =>
-        mode is null && standbys.Count == 0
+    private static SiteState? Of(WriteMode? mode, IReadOnlyList<StandbyView> standbys, ulong promotedAt, bool isLost) =>
+        mode is null && standbys.Count == 0 && promotedAt == 0 && !isLost
             ? null
-            : new SiteState { Mode = mode, Standbys = { standbys }, PromotedAt = promotedAt };
+            : new SiteState { Mode = mode, Standbys = { standbys }, PromotedAt = promotedAt, IsLost = isLost };
 
     private static bool Writes(CommandReader command)
     {

@@ -49,6 +49,11 @@ public sealed record DiskPicture
     /// <summary>Stores that were not heard lately.</summary>
     public IReadOnlyList<StoreId> Silent { get; init; } = [];
 
+    /// <summary>
+    /// As it is for the writes of queue workers, which a full store accepts for longer; null = the same.
+    /// </summary>
+    public DiskPicture? ForWorkers { get; init; }
+
     /// <summary>Whether everything can be taken without a closer look.</summary>
     public bool IsClear => Full.Count == 0 && !IsPaused;
 

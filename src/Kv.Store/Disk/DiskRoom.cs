@@ -35,7 +35,7 @@ internal sealed class DiskRoom
     /// </summary>
     public bool Look(
         Instant now, StoreOptions options, long freeBytes, long dataBytes, StoreId self, IReadOnlyList<StoreId> full,
-        IReadOnlyList<StoreId> silent, long level0CompactionBytes = 0)
+        IReadOnlyList<StoreId> silent, long level0CompactionBytes = 0, IReadOnlyList<StoreId>? acceptingWorkers = null)
     {
         DiskPicture before = _picture;
         long compactionMax = Math.Max(options.DiskCompactionBytesMax, level0CompactionBytes);
@@ -65,9 +65,23 @@ internal sealed class DiskRoom
             Full = isFull ? [.. full.Append(self).Order()] : full,
             Silent = silent,
         };
-        Volatile.Write(ref _picture, picture);
+
+        // A queue has to drain to free space. It may use half of what is left to other leaders.
+        bool acceptsWorkers = freeBytes >= (fullBytes + neededBytes) / 2;
+        Volatile.Write(ref _picture, picture.IsClear ? picture : picture with
+        {
+            ForWorkers = ForWorkers(picture, self, acceptsWorkers, acceptingWorkers ?? []),
+        });
         return picture.State != before.State;
     }
+
+    private static DiskPicture ForWorkers(
+        DiskPicture picture, StoreId self, bool acceptsWorkers, IReadOnlyList<StoreId> others) => picture with
+        {
+            State = acceptsWorkers && picture.State == DiskState.Full ? DiskState.Crowded : picture.State,
+            IsPaused = picture.IsPaused && !acceptsWorkers,
+            Full = [.. picture.Full.Where(store => store == self ? !acceptsWorkers : !others.Contains(store))],
+        };
 
     /// <summary>
     /// Half a compaction more than is needed is left to what other leaders still send: else a store that is full a

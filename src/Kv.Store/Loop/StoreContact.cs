@@ -21,6 +21,9 @@ internal sealed class StoreContact
 
     public DiskState Disk { get; set; }
 
+    /// <summary>Its disk is full, but still has space for the writes of queue workers.</summary>
+    public bool AcceptsWorkers { get; set; }
+
     public Engine.EngineBacklog Backlog { get; set; } = Engine.EngineBacklog.None;
 
     /// <summary>How long its log or apply loop had not moved when it sent its last heartbeat.</summary>

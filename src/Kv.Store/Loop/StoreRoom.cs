@@ -84,10 +84,16 @@ internal sealed class StoreRoom(LoopParts loop)
     }
 
     /// <summary>What another store says of its disk.</summary>
-    public void Note(StoreContact contact, StoreHeartbeat heartbeat) => contact.Disk = heartbeat.Disk;
+    public void Note(StoreContact contact, StoreHeartbeat heartbeat) =>
+        (contact.Disk, contact.AcceptsWorkers) = (heartbeat.Disk, heartbeat.AcceptsWorkers);
 
     /// <summary>What this store says of its disk.</summary>
-    public void Tell(StoreHeartbeat heartbeat) => heartbeat.Disk = loop.Context.Room.Picture.State;
+    public void Tell(StoreHeartbeat heartbeat)
+    {
+        DiskPicture disk = loop.Context.Room.Picture;
+        heartbeat.Disk = disk.State;
+        heartbeat.AcceptsWorkers = disk is { State: DiskState.Full, ForWorkers.State: not DiskState.Full };
+    }
 
     /// <summary>
     /// Entries that put something. Changes of regions and of peers, and what only deletes, free space in the end.
@@ -151,7 +157,9 @@ internal sealed class StoreRoom(LoopParts loop)
         StoreId[] full = [.. loop.Contacts.All.Where(static one => one.Value is { Silent: false, Disk: DiskState.Full })
             .Select(static one => one.Key)];
         StoreId[] silent = [.. loop.Contacts.All.Where(static one => one.Value.Silent).Select(static one => one.Key)];
-        if (room.Look(loop.Now, loop.Options, free, _dataBytes, loop.Context.Id, full, silent, level0Bytes))
+        StoreId[] accepting =
+            [.. loop.Contacts.All.Where(static one => one.Value.AcceptsWorkers).Select(static one => one.Key)];
+        if (room.Look(loop.Now, loop.Options, free, _dataBytes, loop.Context.Id, full, silent, level0Bytes, accepting))
         {
             DiskPicture now = room.Picture;
             DiskLog.Changed(loop.Context.Logger, now);

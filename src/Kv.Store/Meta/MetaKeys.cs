@@ -81,6 +81,9 @@ internal static class MetaKeys
     /// <summary>'U': the access policy, as this store knows it (Access law).</summary>
     public static byte[] Policy => [(byte)'U'];
 
+    /// <summary>'G': the storage quotas that were reached when this store last heard from placement.</summary>
+    public static byte[] ReachedQuotas => [(byte)'G'];
+
     /// <summary>'V': the protocol version in force, as this store knows it.</summary>
     public static byte[] Protocol => [(byte)'V'];
 

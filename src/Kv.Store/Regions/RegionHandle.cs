@@ -216,6 +216,12 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>Null = none was set.</summary>
     public Protocol.V1.WriteMode? WriteMode => Site?.Mode;
 
+    /// <summary>Whether the region was re-created empty, and has not been opened since.</summary>
+    public bool IsLost => Site is { IsLost: true };
+
+    /// <summary>Written by the apply loop, before the applied index.</summary>
+    public ulong Revision { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The region time from which this peer has had its write mode. Written before the mode.</summary>
     public ulong WriteModeSince
     {
@@ -258,8 +264,8 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>Only the survey loop uses it.</summary>
     public SizeNote SizeNote { get; set; }
 
-    /// <summary>Written by the survey loop, and reported by the raft loop. Null = it is not measured.</summary>
-    public QuotaNote? QuotaNote { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    /// <summary>Written by the survey loop. Null = there are no quotas, or the region is not led here.</summary>
+    public RegionQuotas? Quotas { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Rough number of the region's keys.</summary>
     public ulong EstimatedKeys

@@ -53,7 +53,7 @@ internal sealed class SurveyPump : Pump
             {
                 Volatile.Write(ref _isEstimateDue, false);
                 _sizes.Step(OnSized);
-                _quotas.Step();
+                _quotas.Plan();
             });
         }
     }
@@ -90,6 +90,6 @@ internal sealed class SurveyPump : Pump
             ask();
         }
 
-        return mail.Count > 0;
+        return _quotas.CountSlice() || mail.Count > 0;
     }
 }

@@ -51,10 +51,7 @@ internal sealed class Orders(LoopParts loop)
         {
             VotersMin = (int)orders.VotersMin;
             loop.Readiness.OnUnreplaced(orders.UnreplacedPeers);
-            if (!orders.LacksQuotaUsage)
-            {
-                loop.Context.Quotas.Take(orders.Quotas);
-            }
+            loop.Context.Quotas.Take(orders.Quotas);
         }
 
         loop.Forgotten.OnFirstNew(orders.FirstNewPeer);

@@ -27,6 +27,8 @@ internal sealed class PeerTally(StoreContacts contacts, int votersMin)
 
     public int DemotedCount { get; private set; }
 
+    public int LostCount { get; private set; }
+
     public ReplicationNumbers Replication(long leaderChangeCount) =>
         new(_underReplicatedCount, _withoutQuorumCount, leaderChangeCount, _lagEntries);
 
@@ -37,6 +39,7 @@ internal sealed class PeerTally(StoreContacts contacts, int votersMin)
         ReadOnlyCount += region.WriteMode is { Kind: not WriteModeKind.Writable } ? 1 : 0;
         MaintenanceCount += region.WriteMode?.Kind == WriteModeKind.Maintenance ? 1 : 0;
         DemotedCount += region.WriteMode?.Kind == WriteModeKind.Demoted ? 1 : 0;
+        LostCount += region.IsLost ? 1 : 0;
         MarkedKeyCount += region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0;
         _withoutQuorumCount += region.Descriptor.HasQuorum(_isHeard) ? 0 : 1;
         if (peer.Core.IsLeader)

@@ -90,7 +90,7 @@ internal sealed class ReadinessCheck(
                     + "--join and a new one"
             : cutOff > 0 ? $"{cutOff} of {peers.Count} regions have no quorum: no contact with stores {names}"
             : stoppedCount > 0 ? $"{stoppedCount} replicas are stopped and have yet to be replaced"
-            : behind > 0 ? $"{behind} of {peers.Count} replicas have not caught up with a leader"
+            : behind > 0 ? $"{behind} of {peers.Count} {NotReadyReasons.CatchingUp}"
             : now.MsSince(_startedAt) < context.Options.LeaseMs + context.Options.LeaseDriftMs
                 ? "it does not vote yet"
             : _unreplaced is null ? "it has not heard from placement yet"

@@ -331,8 +331,9 @@ internal sealed class Reports(LoopParts loop)
         Keys = peer.Handle.EstimatedKeys,
         RequestsPerSecond = peer.Handle.Load.RequestsPerSecond,
         WritesPerSecond = peer.Handle.Load.WritesPerSecond,
-        QuotaUsage = peer.Handle.QuotaNote is { } note && note.Version == peer.Handle.Descriptor.Epoch.Version
-            ? note.Usage
+        IsLost = peer.Handle.IsLost,
+        QuotaUsage = peer.Handle.Quotas is { } quotas && quotas.Version == peer.Handle.Descriptor.Epoch.Version
+            ? quotas.Usage
             : null,
     };
 

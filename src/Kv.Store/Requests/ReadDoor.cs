@@ -13,7 +13,7 @@ internal sealed class ReadDoor(
     StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores,
     RegionClock regionClock)
 {
-    private readonly RegionLocator _locator = new(table);
+    private readonly RegionLocator _locator = new(table, stores);
     private long _leaseReads;
     private long _indexReads;
     private long _diskReads;
@@ -71,7 +71,7 @@ internal sealed class ReadDoor(
             rented[0] = KeySpace.UserPrefix;
             userKey.CopyTo(rented.AsSpan(1));
             ReadOnlySpan<byte> key = rented.AsSpan(0, userKey.Length + 1);
-            if (_locator.Locate(request.RegionId, request.Version, key, out RegionHandle? region, out ulong version)
+            if (_locator.Locate(request, key, out RegionHandle? region, out ulong version)
                 is { } error)
             {
                 return error;
@@ -209,7 +209,7 @@ internal sealed class ReadDoor(
             keys[i] = KeySpace.ToInternal(userKey);
         }
 
-        if (_locator.Locate(request.RegionId, request.Version, keys[0], out RegionHandle? region, out _) is { } error)
+        if (_locator.Locate(request, keys[0], out RegionHandle? region, out _) is { } error)
         {
             return error;
         }
@@ -294,6 +294,11 @@ internal sealed class ReadDoor(
         if (scan.Mode == ReadMode.Lease && Errors.LedElsewhere(region, stores) is { } elsewhere)
         {
             return elsewhere;
+        }
+
+        if (LostKeys.WhyNotServed(request, region, stores) is { } lost)
+        {
+            return lost;
         }
 
         ReadRequest read = NewRead(request, region, sink, scan.Mode, null, scan, existsOnly: false);

@@ -5,12 +5,12 @@ using Kv.Protocol.V1;
 namespace Kv.Store.Requests;
 
 /// <summary>Finds the region that a request is for, or the error that repairs the caller's route (Epoch law).</summary>
-internal sealed class RegionLocator(RegionTable table)
+internal sealed class RegionLocator(RegionTable table, KnownStores stores)
 {
     /// <summary>The region that holds the key, and the version of it that was looked at.</summary>
-    public RegionError? Locate(
-        ulong regionId, ulong version, ReadOnlySpan<byte> key, out RegionHandle? region, out ulong found)
+    public RegionError? Locate(Request request, ReadOnlySpan<byte> key, out RegionHandle? region, out ulong found)
     {
+        (ulong regionId, ulong version) = (request.RegionId, request.Version);
         found = 0;
         region = regionId == 0 ? table.FindByKey(key) : table.Find(new RegionId(regionId));
         if (region is null || region.Descriptor.IsSystem)
@@ -30,7 +30,7 @@ internal sealed class RegionLocator(RegionTable table)
             return Errors.KeyNotInRegion(region, key);
         }
 
-        return null;
+        return LostKeys.WhyNotServed(request, region, stores);
     }
 
     /// <summary>A region that a newer one has taken over is as good as named: the caller is told of that one.</summary>

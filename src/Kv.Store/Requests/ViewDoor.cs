@@ -61,6 +61,7 @@ internal sealed class ViewDoor(
         {
             SetWriteMode = mode,
             RecordsPromotion = context.Protocol.Current >= ProtocolVersion.OneCluster,
+            OpensLostKeys = request.OpensLostKeys,
         };
         return Errors.LedElsewhere(region, stores) ?? Order(region, request, order, sink);
     }
@@ -100,7 +101,8 @@ internal sealed class ViewDoor(
             return Errors.EpochNotMatch(region);
         }
 
-        if ((Errors.LedElsewhere(region, stores) ?? Sites.WhyNotServed(request, region)) is { } rejection)
+        if ((Errors.LedElsewhere(region, stores) ?? Sites.WhyNotServed(request, region)
+            ?? LostKeys.WhyNotServed(request, region, stores)) is { } rejection)
         {
             return rejection;
         }

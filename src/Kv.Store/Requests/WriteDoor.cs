@@ -16,7 +16,7 @@ internal sealed class WriteDoor(
     /// <summary>An outcome keeps shorter keys, so that a split leaves it to one side only.</summary>
     private const int OutcomeKeyBytesMax = 64;
 
-    private readonly RegionLocator _locator = new(table);
+    private readonly RegionLocator _locator = new(table, stores);
     private readonly SessionId _ownSession = DrawSession(context);
     private long _ownSequence;
 
@@ -36,7 +36,7 @@ internal sealed class WriteDoor(
             return wrong;
         }
 
-        if (_locator.Locate(request.RegionId, request.Version, keys[0], out RegionHandle? region, out _) is { } error)
+        if (_locator.Locate(request, keys[0], out RegionHandle? region, out _) is { } error)
         {
             return error;
         }
@@ -104,8 +104,7 @@ internal sealed class WriteDoor(
 
         List<byte[]> keys = [.. step.Mutations.Select(static mutation => KeySpace.ToInternal(mutation.Key.Span))];
         byte[] key = keys.Count > 0 ? keys[0] : KeySpace.ToInternal(step.Key.Span);
-        if (_locator.Locate(request.RegionId, request.Version, key, out RegionHandle? region, out ulong version)
-            is { } error)
+        if (_locator.Locate(request, key, out RegionHandle? region, out ulong version) is { } error)
         {
             return error;
         }
@@ -462,19 +461,31 @@ internal sealed class WriteDoor(
     private Func<bool> SpaceCheckOf(RegionHandle region, Request request) =>
         () => IsOutOfSpace(CheckSpace(region, request));
 
-    /// <summary>A standby has to copy whatever its primary has accepted.</summary>
+    /// <summary>
+    /// A standby has to copy whatever its primary has accepted. Read-only mode is named before a quota, whose advice to
+    /// delete keys would fail.
+    /// </summary>
     private RegionError? CheckSpace(RegionHandle region, Request request)
     {
         IReadOnlyList<Mutation> mutations = request.Write?.Mutations ?? request.Step.Mutations;
-        return (request.FromStandbyService ? null : context.Quotas.Check(mutations)) ?? CheckDisk(region, mutations);
+        bool skipsQuotas = request.FromStandbyService || region.WriteMode is { Kind: not WriteModeKind.Writable };
+        return (skipsQuotas ? null : context.Quotas.Check(mutations)) ?? CheckDisk(region, mutations);
     }
 
-    /// <summary>Deletes, and the checks of a transaction, pass a full disk.</summary>
+    /// <summary>
+    /// Deletes, and the checks of a transaction, pass a full disk. Workers' writes have a lower mark.
+    /// </summary>
     private RegionError? CheckDisk(RegionHandle region, IReadOnlyList<Mutation> mutations)
     {
         DiskPicture disk = Disk;
-        bool isClear = disk.IsClear && disk.FreeBytes - (DiskRoom.WrittenTimes * credits.Bytes) >= disk.TightBytes;
-        if (isClear || AddsNoData(mutations))
+        if (IsClear(disk))
+        {
+            return null;
+        }
+
+        int[] adding = [.. Enumerable.Range(0, mutations.Count).Where(i => !DiskRoom.AddsNoData(mutations[i].Kind))];
+        disk = adding.All(i => JobRows.IsWorkersWrite(mutations, i)) ? disk.ForWorkers ?? disk : disk;
+        if (adding.Length == 0 || IsClear(disk))
         {
             return null;
         }
@@ -483,18 +494,8 @@ internal sealed class WriteDoor(
             ?? (disk.IsClear ? Errors.Busy("the disk has too little free space for more concurrent writes", 50) : null);
     }
 
-    private static bool AddsNoData(IReadOnlyList<Mutation> mutations)
-    {
-        for (int i = 0; i < mutations.Count; i++)
-        {
-            if (!DiskRoom.AddsNoData(mutations[i].Kind))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    private bool IsClear(DiskPicture disk) =>
+        disk.IsClear && disk.FreeBytes - (DiskRoom.WrittenTimes * credits.Bytes) >= disk.TightBytes;
 
     private RegionError? CheckIdentity(WriteIdentity? given, RegionHandle region, out CommandIdentity identity)
     {

@@ -11,7 +11,11 @@ namespace Kv.Store.Sizes;
 internal sealed class LevelSizes(IEngine engine, ByteString prefix, ByteString separator)
 {
     private const int PieceCount = 96;
+    private const long PieceBytesMin = 1 << 20;
     private const int SeeksMax = 4_000;
+
+    /// <summary>Keys can be so skewed that halving a range hardly divides its bytes.</summary>
+    private const int HalvingsMax = 8 * PieceCount;
 
     /// <summary>Stepping over so many keys without a level costs as much as one level.</summary>
     private const int StepsPerSeek = 32;
@@ -19,26 +23,53 @@ internal sealed class LevelSizes(IEngine engine, ByteString prefix, ByteString s
     /// <summary>A longer level is not named. That bounds the response.</summary>
     private const int LevelBytesMax = 256;
 
-    private readonly LiveSizes _sizes = new(engine);
-
-    public PrefixSizesResponse Measure(IEnumerable<RegionDescriptor> regions, CancellationToken cancellationToken)
+    /// <summary>Keys that have expired by the region time <paramref name="now"/> do not count.</summary>
+    public PrefixSizesResponse Measure(
+        IEnumerable<RegionDescriptor> regions, ulong now, CancellationToken cancellationToken)
     {
-        Piece[] ranges = [.. regions.Select(region => Piece.Of(region, prefix.Span)).OfType<Piece>()];
-        List<Piece> pieces = _sizes.Divide(ranges, PieceCount);
+        List<Piece> pieces = Divide([.. regions.Select(region => Piece.Of(region, prefix.Span)).OfType<Piece>()]);
         List<(ByteString Level, Piece Piece)> parts = [];
         pieces.ForEach(piece => AddParts(piece, 1 + (SeeksMax / pieces.Count), parts));
 
-        // The samples go to the largest parts.
         var sums = new SizeSums(prefix);
-        foreach ((ByteString level, Piece piece) in parts.OrderByDescending(part => _sizes.FileBytesOf(part.Piece)))
+        (long, long)[] sizes =
+            new LiveSizes(engine, now, cancellationToken).Measure([.. parts.Select(static part => part.Piece)]);
+        foreach (((ByteString level, Piece piece), (long bytes, long unflushedBytes)) in parts.Zip(sizes))
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            PrefixSize size = _sizes.Measure(piece);
-            size.Prefix = level;
-            sums.Add(size);
+            long diskBytes = piece.FileBytesIn(engine) + unflushedBytes;
+            sums.Add(new PrefixSize { Prefix = level, Bytes = (ulong)bytes, DiskBytes = (ulong)diskBytes });
         }
 
         return sums.ToResponse();
+    }
+
+    /// <summary>Returns pieces in key order, each of which begins and ends with a key.</summary>
+    private List<Piece> Divide(Piece[] ranges)
+    {
+        long bytesMax = Math.Max(PieceBytesMin, ranges.Sum(range => range.FileBytesIn(engine)) / PieceCount);
+        int halvingsLeft = HalvingsMax;
+        List<Piece> pieces = [];
+        var open = new Queue<Piece>(ranges);
+        while (open.TryDequeue(out Piece range))
+        {
+            using IEngineIterator keys = engine.WalkKeys(range.Start, range.End);
+            if (range.TrimmedBy(keys) is not { } piece)
+            {
+                continue;
+            }
+
+            if (piece.FileBytesIn(engine) > bytesMax && piece.Halves() is var (low, high) && halvingsLeft-- > 0)
+            {
+                open.Enqueue(low);
+                open.Enqueue(high);
+            }
+            else
+            {
+                pieces.Add(piece);
+            }
+        }
+
+        return [.. pieces.OrderBy(static piece => piece.Start, KeyOrder.Instance)];
     }
 
     private void AddParts(Piece piece, int seeksMax, List<(ByteString Level, Piece Piece)> parts)

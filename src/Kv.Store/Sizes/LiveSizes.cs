@@ -1,152 +1,137 @@
-// Owns the estimate of the keys and values that a range has now. The engine knows only the bytes of its files, which
-// are compressed, and keep deleted and overwritten rows for a long time. So a range is divided into pieces, and the
-// first rows of each show how many live bytes a byte of its tables stands for. Unflushed rows are counted.
-// Of the values in blob files only a few are read, since their keys in the tables show how many they are.
+// Owns the estimate of the keys and values that ranges have now. The engine knows only the bytes of its files, which
+// are compressed, and keep deleted and overwritten rows for a long time. So these bytes only decide where samples are
+// read: a range is halved until a piece is small, and that piece counts by the inverse of its chance to be read. Wrong
+// file sizes then make the estimate less precise, but never biased. Unflushed rows are counted.
+using Kv.Base;
 using Kv.Engine;
-using Kv.Protocol;
-using Kv.Protocol.V1;
 
 namespace Kv.Store.Sizes;
 
 /// <summary>For one measurement, by one thread.</summary>
-internal sealed class LiveSizes(IEngine engine)
+/// <param name="engine">This store's.</param>
+/// <param name="now">Region time.</param>
+/// <param name="cancellationToken">Cancels the measurement.</param>
+internal sealed class LiveSizes(IEngine engine, ulong now, CancellationToken cancellationToken)
 {
-    private const long PieceBytesMin = 1 << 20;
+    private const int SamplesMin = 512;
+    private const int SamplesMax = 32_768;
+    private const long SampleFileBytes = 48 << 10;
+    private const long SampleBytesMax = 512 << 10;
 
-    /// <summary>Files are measured in blocks, so a sample has to span many.</summary>
-    private const long SampleBytes = 384 << 10;
-    private const long SampleFileBytesMin = 32 << 10;
-    private const long BlobSampleBytes = 2 << 20;
+    /// <summary>Files are measured in blocks, so a piece that seems to have no bytes may have those of one.</summary>
+    private const long BlockBytes = 2 << 10;
 
-    /// <summary>After so many bytes, a piece with more than a few rows is taken to be like the earlier ones.</summary>
-    private const long SampledBytesMax = 96 << 20;
-    private const long FewRowsBytes = 8 << 10;
+    /// <summary>Samples that differ more, as a standard error of the total, are repeated in a greater number.</summary>
+    private const double ErrorShareMax = 0.03;
+    private const long ReadBytesMax = 1 << 30;
 
-    /// <summary>Keys can be so skewed that halving a range hardly divides its bytes.</summary>
-    private const int HalvingsPerPieceMax = 8;
-
+    private readonly DeterministicRandom _random = new(1);
     private long _readBytes;
-    private (long Live, long Files) _sampled;
-    private (long Bytes, long Count) _blobs;
 
-    /// <summary>Divides ranges into about so many pieces, each of which begins and ends with a live key.</summary>
-    public List<Piece> Divide(IReadOnlyList<Piece> ranges, int count)
+    /// <summary>Returns the live bytes of each range, and those of them that are in no file yet.</summary>
+    public (long Bytes, long UnflushedBytes)[] Measure(IReadOnlyList<Piece> ranges)
     {
-        long bytesMax = Math.Max(PieceBytesMin, ranges.Sum(FileBytesOf) / count);
-        int halvingsLeft = HalvingsPerPieceMax * count;
-        List<Piece> pieces = [];
-        var open = new Queue<Piece>(ranges);
-        while (open.TryDequeue(out Piece range))
+        // Rows that a flush has written meanwhile would count twice.
+        (long Bytes, long UnflushedBytes)[] sizes = MeasureOnce(ranges);
+        bool wasFlushed = ranges.Sum(UnflushedBytesOf) < sizes.Sum(static size => size.UnflushedBytes);
+        return wasFlushed ? MeasureOnce(ranges) : sizes;
+    }
+
+    private (long Bytes, long UnflushedBytes)[] MeasureOnce(IReadOnlyList<Piece> ranges)
+    {
+        _readBytes = 0;
+        long[] unflushed = [.. ranges.Select(UnflushedBytesOf)];
+        long[] fileBytes = [.. ranges.Select(range => range.FileBytesIn(engine))];
+        double allFileBytes = Math.Max(1, fileBytes.Sum());
+        for (int count = SamplesMin; ; count *= 4)
         {
-            if (Trim(range) is not { } piece)
+            double[][] samples =
+                [.. ranges.Select((range, i) => Sample(range, (int)Math.Ceiling(count * fileBytes[i] / allFileBytes)))];
+            (long Bytes, long)[] sizes =
+                [.. samples.Select((some, i) => ((long)some.Sum() + unflushed[i], unflushed[i]))];
+            double error = ErrorOf([.. samples.SelectMany(static some => some.Skip(1))]);
+            if (error <= ErrorShareMax * sizes.Sum(static size => size.Bytes)
+                || count >= SamplesMax || _readBytes >= ReadBytesMax)
+            {
+                return sizes;
+            }
+        }
+    }
+
+    /// <summary>The standard error of the samples' sum, by the differences between neighbors.</summary>
+    private static double ErrorOf(double[] samples) =>
+        Math.Sqrt(samples.Zip(samples.Skip(1), static (one, next) => (one - next) * (one - next)).Sum() / 2);
+
+    /// <summary>
+    /// The range's file bytes are laid over the numbers from 0 to the count, and each unit has a sample at a random
+    /// place. Returns first the flushed bytes that were counted exactly, and then what each sample stands for.
+    /// </summary>
+    private double[] Sample(Piece range, int count)
+    {
+        double[] places = [.. Enumerable.Range(0, Math.Max(1, count)).Select(unit => unit + _random.NextDouble())];
+        double[] bytes = new double[1 + places.Length];
+        bool hasSampled = false;
+        using IEngineIterator keys = engine.WalkKeys(range.Start, range.End);
+        var open = new Stack<(Piece Piece, double From, double To)>([(range, 0, places.Length)]);
+        while (open.TryPop(out (Piece Piece, double From, double To) next))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            (double from, double to) = (next.From, next.To);
+            bool isCertain = to - from >= 1;
+            int[] units = isCertain ? [] : [.. UnitsBetween(places, from, to)];
+            hasSampled |= !isCertain;
+            if ((!isCertain && units.Length == 0) || next.Piece.TrimmedBy(keys) is not { } piece)
             {
                 continue;
             }
 
-            byte[] middle = [.. SplitKeyFinder.Between(piece.Start, piece.End.AsSpan(..^1))];
-            bool canHalve = middle.AsSpan().SequenceCompareTo(piece.Start) > 0;
-            if (canHalve && FileBytesOf(piece) > bytesMax && halvingsLeft-- > 0)
+            if (piece.FileBytesIn(engine) <= SampleFileBytes || piece.Halves() is null)
             {
-                open.Enqueue(piece with { End = middle });
-                open.Enqueue(piece with { Start = middle });
+                (long read, byte[]? rest) = Read(piece);
+                bytes[0] += isCertain ? read : 0;
+                Array.ForEach(units, unit => bytes[1 + unit] += read / (to - from));
+                if (rest is null)
+                {
+                    continue;
+                }
+
+                piece = piece with { Start = rest };
             }
-            else
+
+            if (piece.Halves() is not var (low, high))
             {
-                pieces.Add(piece);
+                open.Push((piece, from, to));
+                continue;
             }
+
+            double lowBytes = BlockBytes + low.FileBytesIn(engine);
+            double middle = from + ((to - from) * lowBytes / (lowBytes + BlockBytes + high.FileBytesIn(engine)));
+            open.Push((high, middle, to));
+            open.Push((low, from, middle));
         }
 
-        return pieces;
+        return hasSampled ? bytes : [bytes[0]];
     }
 
-    public long FileBytesOf(Piece piece)
+    private static IEnumerable<int> UnitsBetween(double[] places, double from, double to) =>
+        Enumerable.Range((int)from, 2).Where(unit => unit < places.Length && places[unit] >= from && places[unit] < to);
+
+    /// <summary>Returns the bytes of the first rows that are in files, and the first key that was not read.</summary>
+    private (long Bytes, byte[]? Unread) Read(Piece piece)
     {
-        (ulong tables, ulong blobs) = engine.EstimateFileBytes(piece.Start, piece.End);
-        return (long)(tables + blobs);
-    }
-
-    public PrefixSize Measure(Piece piece)
-    {
-        bool samples = _readBytes < SampledBytesMax;
-        List<byte[]> blobKeys = [];
-        (long bytes, byte[]? next) = samples ? ReadSample(piece, blobKeys) : Read(piece, FewRowsBytes, blobKeys);
-        bytes += blobKeys.Count == 0 ? 0 : blobKeys.Count * MeanBlobBytes(blobKeys);
-        long unflushed = UnflushedBytesOf(piece with { End = next ?? piece.End });
-        if (next is not null)
-        {
-            Piece rest = piece with { Start = next };
-            (ulong tables, ulong blobs) = engine.EstimateFileBytes(rest.Start, rest.End);
-            double ratio = RatioOf(bytes - unflushed, samples ? piece with { End = next } : null);
-            long restUnflushed = UnflushedBytesOf(rest);
-
-            // Large values can be so rare that the sample has none.
-            bytes += restUnflushed + (long)(ratio * tables) + (blobKeys.Count == 0 ? (long)blobs : 0);
-            unflushed += restUnflushed;
-        }
-
-        return new PrefixSize { Bytes = (ulong)bytes, DiskBytes = (ulong)(FileBytesOf(piece) + unflushed) };
-    }
-
-    private static long BytesOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored) =>
-        KeySpace.ToUser(key).Length + StoredValue.Read(stored, out _).Length;
-
-    private long TableBytesOf(Piece piece) => (long)engine.EstimateFileBytes(piece.Start, piece.End).Tables;
-
-    /// <summary>It reads on while its rows are unflushed, or compress too well to show in a file's size.</summary>
-    private (long Bytes, byte[]? Next) ReadSample(Piece piece, List<byte[]> blobKeys)
-    {
-        (long bytes, byte[]? next) = Read(piece, SampleBytes, blobKeys);
-        while (next is not null && _readBytes < SampledBytesMax
-            && TableBytesOf(piece with { End = next }) < SampleFileBytesMin)
-        {
-            (long more, next) = Read(piece with { Start = next }, Math.Max(SampleBytes, bytes), blobKeys);
-            bytes += more;
-        }
-
-        return (bytes, next);
-    }
-
-    /// <summary>Returns the bytes of the rows outside blob files, and the first key that was not read.</summary>
-    private (long Bytes, byte[]? Next) Read(Piece piece, long bytesMax, List<byte[]> blobKeys)
-    {
-        using IEngineIterator rows = engine.WalkKeys(piece.Start, piece.End);
+        using IEngineIterator rows = engine.Walk(ColumnFamily.Data, piece.Start, piece.End);
         long bytes = 0;
-        long end = _readBytes + bytesMax;
+        long end = _readBytes + SampleBytesMax;
         for (rows.SeekToFirst(); rows.Valid && _readBytes < end; rows.Next())
         {
-            _readBytes += rows.Key.Length + rows.Value.Length;
-            if (rows.Value.IsEmpty)
-            {
-                blobKeys.Add(rows.Key.ToArray());
-            }
-            else
-            {
-                bytes += BytesOf(rows.Key, rows.Value);
-            }
+            ReadOnlySpan<byte> stored = rows.Value;
+            _readBytes += rows.Key.Length + stored.Length;
+            bytes += new LiveRow(rows.Key, stored, now).Bytes;
         }
 
-        return (bytes, rows.Valid ? rows.Key.ToArray() : null);
-    }
-
-    /// <summary>Of a few rows from all over the list. After enough reading, it is that of the earlier lists.</summary>
-    private long MeanBlobBytes(List<byte[]> keys)
-    {
-        if (_readBytes >= SampledBytesMax && _blobs.Count > 0)
-        {
-            return _blobs.Bytes / _blobs.Count;
-        }
-
-        (long bytes, int count) = (0, 0);
-        for (; count < keys.Count && bytes < BlobSampleBytes; count++)
-        {
-            // Steps of the golden ratio spread any number of samples evenly.
-            byte[] key = keys[(int)(count * 0.618034 % 1 * keys.Count)];
-            bytes += engine.Get(ColumnFamily.Data, key) is { } stored ? BytesOf(key, stored) : 0;
-        }
-
-        _readBytes += bytes;
-        _blobs = (_blobs.Bytes + bytes, _blobs.Count + count);
-        return bytes / count;
+        // Rows may have been written between the two readings.
+        byte[]? unread = rows.Valid ? rows.Key.ToArray() : null;
+        return (Math.Max(0, bytes - UnflushedBytesOf(piece with { End = unread ?? piece.End })), unread);
     }
 
     private long UnflushedBytesOf(Piece piece)
@@ -155,38 +140,9 @@ internal sealed class LiveSizes(IEngine engine)
         long bytes = 0;
         for (rows.SeekToFirst(); rows.Valid; rows.Next())
         {
-            bytes += BytesOf(rows.Key, rows.Value);
+            bytes += new LiveRow(rows.Key, rows.Value, now).Bytes;
         }
 
         return bytes;
-    }
-
-    /// <summary>Live bytes for each byte of tables: in the sample, or in the earlier ones if it is in none.</summary>
-    private double RatioOf(long liveBytes, Piece? sample)
-    {
-        long fileBytes = sample is { } known ? TableBytesOf(known) : 0;
-        if (fileBytes == 0)
-        {
-            return _sampled.Files == 0 ? 1 : (double)_sampled.Live / _sampled.Files;
-        }
-
-        // Rows may have been written between the readings.
-        liveBytes = Math.Max(0, liveBytes);
-        _sampled = (_sampled.Live + liveBytes, _sampled.Files + fileBytes);
-        return (double)liveBytes / fileBytes;
-    }
-
-    private Piece? Trim(Piece range)
-    {
-        using IEngineIterator keys = engine.WalkKeys(range.Start, range.End);
-        keys.SeekToFirst();
-        if (!keys.Valid)
-        {
-            return null;
-        }
-
-        byte[] first = keys.Key.ToArray();
-        keys.SeekToLast();
-        return new Piece(first, [.. keys.Key, 0]);
     }
 }

@@ -1,89 +1,136 @@
-// Owns when the regions led here are measured for storage quotas: in turn, after they have changed, and for a bounded
-// part of the time. Used inside the survey loop.
+// Owns when the regions led here are counted for storage quotas: the most urgent first, and for a tenth of one thread's
+// time. Used inside the survey loop.
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
-using Kv.Protocol;
-using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Sizes;
 
 internal sealed class QuotaSurvey(
-    IEngine engine, RegionTable regions, StoreQuotas quotas, TimeProvider clock, Action<RegionHandle> measured)
+    IEngine engine, RegionTable regions, StoreQuotas quotas, TimeProvider clock, RegionClock regionClock,
+    Action<RegionHandle> counted)
 {
-    private const int PieceCount = 12;
-    private const int StepMsMax = 100;
+    private const int SliceMs = 10;
 
-    /// <summary>It rests so many times as long as it has worked.</summary>
-    private const int RestTimes = 9;
+    // Each urgency has its own time, so constant writes cannot use up what is saved for the end of a quota.
+    private readonly TimeBudget _routine = new(percent: 1, savedMsMax: 20);
+    private readonly TimeBudget _due = new(percent: 5, savedMsMax: 100);
+    private readonly TimeBudget _first = new(percent: 2, savedMsMax: 3_000);
+    private readonly TimeBudget _release = new(percent: 2, savedMsMax: 6_000);
 
-    private Instant _due;
-    private int _at;
+    private readonly PriorityQueue<PlannedCount, (int, Instant)> _plan = new();
+    private ByteString[] _prefixes = [];
 
-    public void Step()
+    /// <summary>Finds what has to be counted. It is called about once a second.</summary>
+    public void Plan()
     {
-        ByteString[] prefixes = quotas.Prefixes;
-        if (prefixes.Length == 0 || Instant.Now(clock) < _due)
+        quotas.SaveIfChanged(engine);
+        _plan.Clear();
+        IReadOnlyList<Quota> all = quotas.All;
+        if (all.Count == 0 && _prefixes.Length == 0)
         {
             return;
         }
 
-        Instant began = Instant.Now(clock);
-        Instant now = began;
-        IReadOnlyList<RegionHandle> all = regions.All;
-        for (int i = 0; i < all.Count && now.MsSince(began) < StepMsMax; i++)
+        ByteString[] prefixes = [.. all.Select(static quota => quota.Prefix)];
+        _prefixes = prefixes.SequenceEqual(_prefixes) ? _prefixes : prefixes;
+        Dictionary<ByteString, Quota> byPrefix = all.ToDictionary(static quota => quota.Prefix);
+        Instant now = Instant.Now(clock);
+        foreach (RegionHandle region in regions.All)
         {
-            _at = (_at + 1) % all.Count;
-            Measure(all[_at], prefixes);
-            now = Instant.Now(clock);
-        }
+            if (region.Leader.Peer != region.Self || all.Count == 0)
+            {
+                region.Quotas = null;
+                continue;
+            }
 
-        // A pause of the process is no work.
-        _due = now.PlusMs(RestTimes * Math.Min(now.MsSince(began), 10 * StepMsMax));
+            if (region.Quotas?.IsOf(region, _prefixes) != true)
+            {
+                region.Quotas = new RegionQuotas(region, _prefixes, region.Quotas);
+            }
+
+            PlanParts(region, byPrefix, now);
+        }
     }
 
-    private void Measure(RegionHandle region, ByteString[] prefixes)
+    /// <summary>Counts for a moment. False = there is no work, or no time for it until the next plan.</summary>
+    public bool CountSlice()
     {
-        LogIndex applied = region.Applied;
-        RegionDescriptor range = region.Descriptor;
-        QuotaNote? before = region.QuotaNote;
-        if (region.Leader.Peer != region.Self)
+        while (_plan.TryPeek(out PlannedCount next, out _))
         {
-            region.QuotaNote = null;
-        }
-        else if ((before?.Prefixes, before?.Version, before?.Applied) != (prefixes, range.Epoch.Version, applied)
-            && UsageOf(range, prefixes) is { } usage)
-        {
-            region.QuotaNote = new QuotaNote(prefixes, range.Epoch.Version, applied, usage);
-            if (usage.Quotas.Count > 0)
+            Instant began = Instant.Now(clock);
+            if (BudgetsOf(next.Urgency).FirstOrDefault(one => one.HasTime(began)) is not { } budget)
             {
-                measured(region);
+                _plan.Dequeue();
+                continue;
+            }
+
+            if (!TryContinue(next, began))
+            {
+                _plan.Dequeue();
+            }
+
+            budget.Spend(began, Instant.Now(clock));
+            return true;
+        }
+
+        return false;
+    }
+
+    private void PlanParts(RegionHandle region, Dictionary<ByteString, Quota> byPrefix, Instant now)
+    {
+        bool hasNews = false;
+        foreach (QuotaPart part in region.Quotas!.Parts)
+        {
+            Quota quota = byPrefix[part.Prefix];
+            hasNews |= part.Settle(quota, now);
+            if (part.UrgencyFor(quota, regionClock.Now(region)) is var urgency and not CountUrgency.None)
+            {
+                _plan.Enqueue(new PlannedCount(region, part, urgency), (-(int)urgency, part.CountedAt));
             }
         }
+
+        if (hasNews)
+        {
+            Report(region);
+        }
     }
 
-    /// <summary>Null = its data is corrupt, which the raft loop hears from the engine.</summary>
-    private QuotaList? UsageOf(RegionDescriptor region, ByteString[] prefixes)
+    private TimeBudget[] BudgetsOf(CountUrgency urgency) => urgency switch
     {
-        var usage = new QuotaList();
+        CountUrgency.Release => [_due, _routine, _release],
+        CountUrgency.First => [_due, _routine, _first],
+        CountUrgency.Due => [_due, _routine],
+        _ => [_routine],
+    };
+
+    /// <summary>False = the count has ended.</summary>
+    private bool TryContinue(PlannedCount count, Instant began)
+    {
         try
         {
-            foreach (ByteString prefix in prefixes)
+            if (!count.Part.Count(
+                engine, began, regionClock.Now(count.Region), () => Instant.Now(clock).MsSince(began) >= SliceMs))
             {
-                if (Piece.Of(region, prefix.Span) is { } range)
-                {
-                    var sizes = new LiveSizes(engine);
-                    long bytes = sizes.Divide([range], PieceCount).Sum(piece => (long)sizes.Measure(piece).Bytes);
-                    usage.Quotas.Add(new Quota { Prefix = prefix, UsedBytes = (ulong)bytes });
-                }
+                return true;
             }
+
+            Report(count.Region);
         }
         catch (EngineDamagedException)
         {
-            return null;
+            // The raft loop hears of it from the engine.
         }
 
-        return usage;
+        return false;
     }
+
+    private void Report(RegionHandle region)
+    {
+        region.Quotas!.Publish();
+        counted(region);
+    }
+
+    private readonly record struct PlannedCount(RegionHandle Region, QuotaPart Part, CountUrgency Urgency);
 }

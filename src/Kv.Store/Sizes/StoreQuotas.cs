@@ -1,24 +1,47 @@
 // Owns what placement has last said of the storage quotas, and which writes they reject. The raft loop replaces the
 // lists, and any thread reads them. No law rests on them: a stale list only lets a quota overshoot, or reject longer.
 using Google.Protobuf;
+using Kv.Engine;
 using Kv.Protocol;
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
+using Kv.Store.Meta;
 
 namespace Kv.Store.Sizes;
 
 internal sealed class StoreQuotas
 {
-    private volatile ByteString[] _prefixes = [];
+    private volatile Quota[] _all = [];
     private volatile Quota[] _reached = [];
+    private Quota[] _saved = [];
 
-    /// <summary>The same array until they change.</summary>
-    public ByteString[] Prefixes => _prefixes;
+    /// <summary>In key order.</summary>
+    public IReadOnlyList<Quota> All => _all;
 
     public void Take(IReadOnlyList<Quota> quotas)
     {
-        ByteString[] prefixes = [.. quotas.Select(static quota => quota.Prefix)];
-        _prefixes = prefixes.SequenceEqual(_prefixes) ? _prefixes : prefixes;
+        _all = [.. quotas];
         _reached = [.. quotas.Where(QuotaRules.IsReached)];
+    }
+
+    /// <summary>A store accepts writes before it hears from placement, so it remembers the reached quotas.</summary>
+    public void Load(IEngineReader engine)
+    {
+        _saved = [.. QuotaList.Parser.ParseFrom(engine.Get(ColumnFamily.Meta, MetaKeys.ReachedQuotas) ?? []).Quotas];
+        Take(_saved);
+    }
+
+    /// <summary>Only the survey loop calls it.</summary>
+    public void SaveIfChanged(IEngine engine)
+    {
+        Quota[] reached = _reached;
+        if (!QuotaRules.RejectAlike(reached, _saved))
+        {
+            using IEngineBatch batch = engine.NewBatch();
+            batch.Put(ColumnFamily.Meta, MetaKeys.ReachedQuotas, new QuotaList { Quotas = { reached } }.ToByteArray());
+            engine.Write(batch, sync: true);
+            _saved = reached;
+        }
     }
 
     /// <summary>Null = no quota rejects the mutations.</summary>
@@ -28,9 +51,10 @@ internal sealed class StoreQuotas
         {
             for (int i = 0; i < mutations.Count; i++)
             {
-                if (mutations[i].Key.Span.StartsWith(quota.Prefix.Span) && AddsData(mutations[i]))
+                if (mutations[i].Key.Span.StartsWith(quota.Prefix.Span) && AddsData(mutations[i])
+                    && (QuotaRules.RejectsWorkers(quota) || !JobRows.IsWorkersWrite(mutations, i)))
                 {
-                    return IsClaim(mutations) ? null : Errors.QuotaReached(quota);
+                    return Errors.QuotaReached(quota);
                 }
             }
         }
@@ -40,9 +64,4 @@ internal sealed class StoreQuotas
 
     private static bool AddsData(Mutation mutation) => !DiskRoom.AddsNoData(mutation.Kind)
         && mutation is not ({ Kind: MutationKind.Touch } or { Kind: MutationKind.Sequence, Number: 0 });
-
-    /// <summary>A worker claims a job in place. Otherwise a queue that has filled its quota could not drain.</summary>
-    private static bool IsClaim(IReadOnlyList<Mutation> mutations) =>
-        mutations is [{ Expected.Absent: false } job, ..] and { Count: <= 2 }
-        && mutations[^1].Key == job.Key && job.Key.Span.IndexOf("#queue/"u8) >= 0;
 }

@@ -40,7 +40,7 @@ internal sealed class WatchDoor(
         var poll = new ChangePoll(request, sink, region, request.Version, bytesMax);
         RegionError? error = descriptor.Epoch.Version != request.Version ? Errors.EpochNotMatch(region)
             : KeyInterval.Of(descriptor).And(poll.Keys) != poll.Keys ? Errors.KeyNotInRegion(region, start)
-            : Errors.LedElsewhere(region, stores);
+            : Errors.LedElsewhere(region, stores) ?? LostKeys.WhyNotServed(request, region, stores);
         if (error is null)
         {
             Confirm(poll, mayBeStale: !asked.Sync);

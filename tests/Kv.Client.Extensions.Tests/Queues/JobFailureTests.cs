@@ -48,6 +48,27 @@ public sealed class JobFailureTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task RejectedCompletions_WaitOutsideTheSlots_AndTheRestIsPostponed()
+    {
+        const int Count = WaitingJobs.CountMax + 3;
+        bool isFull = true;
+        await Task.WhenAll(Enumerable.Range(0, Count).Select(async _ => await _queue.EnqueueAsync("full")));
+
+        Start((job, _) => job.CompleteAsync(
+            tx => tx.Add("done", isFull && job.Payload == "full" ? throw new KvDiskFullException("quota", []) : 1),
+            CancellationToken.None));
+
+        await Wait.UntilAsync(async () => (await _queue.GetStatusAsync()).Delayed == 3 ? null : "none is postponed");
+        await _queue.EnqueueAsync("other");
+        await Wait.UntilAsync(async () => await _kv.GetTextAsync("done") == "1" ? null : "the other job waits");
+        isFull = false;
+        await Wait.UntilAsync(async () => await _kv.GetTextAsync("done") == $"{Count - 2}" ? null : "jobs wait");
+        Assert.Equal(Count + 1, _started.Count);
+        await _clock.PassUntilAsync(Wait.UntilAsync(() => _started.Count == Count + 4));
+        Assert.All(_started, job => Assert.Equal(1, job.Attempt));
+    }
+
+    [Fact]
     public async Task ClaimThatIsLostToAnOutage_CostsNoAttempt()
     {
         await _queue.EnqueueAsync("job");
@@ -111,6 +132,7 @@ public sealed class JobFailureTests : IAsyncDisposable
                 return ends[job].Task;
             },
             wantsAlone,
+            left: new TaskCompletionSource().Task,
             CancellationToken.None);
     }
 

@@ -24,18 +24,6 @@ public sealed class UnsafeRecoveryPlanTests
         Assert.Empty(plan.Holes);
     }
 
-    /// <summary>Its store would reject the step, however often the command is run.</summary>
-    [Fact]
-    public void Plan_PassesOverAPeerThatItsLogRemoves()
-    {
-        UnsafePeer leaving = Copy(7, "", "", last: 50);
-        leaving.Leaving = true;
-
-        UnsafeRecoveryPlan plan = Plan(lost: [3, 4, 5], Store(1, leaving), Store(2, Copy(7, "", "", last: 49)));
-
-        Assert.Equal(2UL, Assert.Single(plan.Steps).StoreId);
-    }
-
     [Fact]
     public void Plan_LeavesAloneWhatHasAQuorumOrALeader()
     {

@@ -8,6 +8,7 @@ public sealed class DashboardTests
     [Long]
     [Theory]
     [InlineData("faults", 12)]
+    [InlineData("headline", 15)]
     [InlineData("many", 10_000)]
     public async Task Scenario_Passes(string scenario, int regions)
     {

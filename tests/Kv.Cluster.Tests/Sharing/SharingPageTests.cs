@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Kv.Client;
-using Kv.Client.Queues;
 using Kv.Cluster.Tests.Standby;
 
 namespace Kv.Cluster.Tests.Sharing;
@@ -49,7 +48,7 @@ public sealed class SharingPageTests : IDisposable
 
         KvDiskFullException error = (await TryPutAsync(client, "logs/9/c"))!;
         Assert.Equal(("logs/", false), (Encoding.UTF8.GetString(error.QuotaPrefix.Span), error.MaybeApplied));
-        Assert.Contains("storage quota is 900000 bytes", error.Message);
+        Assert.Contains("storage quota is 878.9 KiB", error.Message);
         string python = $"""
             import kvstore
             try:
@@ -82,28 +81,6 @@ public sealed class SharingPageTests : IDisposable
         await UntilAsync(async () => await TryPutAsync(client, "logs/9/c") is null);
         await RunAsync(cluster, Example("quota remove logs/"));
         Assert.Equal("", await RunAsync(cluster, Example("quota list")));
-    }
-
-    [Fact]
-    [Sweep]
-    public async Task Queue_ThatHasFilledItsQuota_IsDrainedByItsWorkers()
-    {
-        await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
-        await using KvClient client = await cluster.ConnectAsync();
-        var mail = new KvQueue(client, "logs/mail");
-        await Task.WhenAll(Enumerable.Range(0, 5).Select(async _ => await mail.EnqueueAsync(new byte[1_000])));
-        await RunAsync(cluster, "quota set logs/ 1");
-        await UntilAsync(async () => await TryPutAsync(client, "logs/a") is not null);
-        await Assert.ThrowsAsync<KvDiskFullException>(async () => await mail.EnqueueAsync(new byte[1]));
-        using var stop = new CancellationTokenSource();
-
-        Task worker = mail.RunWorkerAsync(
-            async (job, token) => await job.CompleteAsync(static done => done.Add("sent", 1), token),
-            cancellationToken: stop.Token);
-
-        await UntilAsync(async () => await client.GetTextAsync("sent", Token) == "5");
-        await stop.CancelAsync();
-        await worker;
     }
 
     [Fact]

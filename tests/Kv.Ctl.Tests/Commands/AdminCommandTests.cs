@@ -167,6 +167,18 @@ public sealed class AdminCommandTests : IDisposable
         Assert.Equal(3, three.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task RegionList_WithKeysThatNoRegionHas_Warns(byte secondStart, bool warns)
+    {
+        _ctl.Administration.Answer(
+            AdminMethods.RegionList,
+            _ => new RegionListResponse { Regions = { Region(2, [], [1]), Region(3, [secondStart], []) } });
+
+        Assert.Equal(warns, (await _ctl.RunAsync("region", "list")).Error.Contains("regions of some keys"));
+    }
+
     [Fact]
     public async Task RegionList_PageThatDoesNotGoOn_EndsWithAnError()
     {

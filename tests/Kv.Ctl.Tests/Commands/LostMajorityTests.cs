@@ -116,7 +116,7 @@ public sealed class LostMajorityTests
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("done\tfalse", result.Output);
         CtlResult plan = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--dry-run");
-        Assert.Contains("the ranges without a replica stay unavailable", plan.Error);
+        Assert.Contains("no replica left: bring a store back", plan.Error);
     }
 
     /// <summary>What a store of three with a voter of the system region each says.</summary>

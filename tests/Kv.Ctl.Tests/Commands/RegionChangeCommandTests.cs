@@ -165,11 +165,13 @@ public sealed class RegionChangeCommandTests
         UnsafeSurveyResponse survey = Survey();
         survey.GoneStores.Add(2);
         _ctl.Administration.Answer(AdminMethods.UnsafeSurvey, _ => survey);
+        CtlResult lacking = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2", how);
+        survey.Peers[0].Region.EndKey = ByteString.CopyFrom(KeySpace.UserEnd);
         CtlResult result = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2", how);
 
-        // The survey has no replica of any key.
-        Assert.Equal(how == "--yes" ? 1 : 0, result.ExitCode);
-        Assert.Contains("the ranges without a replica stay unavailable", result.Error, StringComparison.Ordinal);
+        // The first survey has no replica of any key.
+        Assert.Equal((how == "--yes" ? 1 : 0, 0), (lacking.ExitCode, result.ExitCode));
+        Assert.Contains("no replica left: bring a store back", lacking.Error, StringComparison.Ordinal);
         Assert.Contains("nothing to recover, and no store is declared lost", result.Error, StringComparison.Ordinal);
         Assert.Empty(_recovered);
     }

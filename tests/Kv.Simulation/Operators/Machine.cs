@@ -37,6 +37,8 @@ internal sealed class Machine
     /// <summary>Machines reach each other if this is equal.</summary>
     public int Side { get; set; }
 
+    public bool ChecksReadiness { get; set; }
+
     /// <summary>Null = none runs.</summary>
     public SimServer? Server { get; private set; }
 
@@ -48,8 +50,7 @@ internal sealed class Machine
     public string? Rejection { get; private set; }
 
     /// <summary>Whether its store runs a replica that a recovery can continue with.</summary>
-    public bool HasPeer(RegionId region) =>
-        ((RaftLoop?)Store?.Pumps[0])?.Parts.Peers.Find(region)?.Membership.Removal == LogIndex.Zero;
+    public bool HasPeer(RegionId region) => Store?.Table.Find(region) is not null;
 
     public void Configure(ServerOptions settings)
     {

@@ -88,13 +88,6 @@ internal sealed class RecoveryRun(OperatorWorld world, ClusterBook cluster, Mach
                 $"recover region {step.RegionId} on {world.At(step.StoreAddress)} without {string.Join(", ", lost)}");
             cluster.GiveUpStores(lost.Select(static id => new StoreId(id)));
             cluster.GiveUpWrites(new RegionId(step.RegionId), survivors);
-            if (!step.IsStoppedCopy && !survivors.Any(machine => machine.HasPeer(new RegionId(step.RegionId))))
-            {
-                // Its last replica was being removed, which the manual counts as a lost region.
-                cluster.IsAbandoned = true;
-                continue;
-            }
-
             Finish(recovery.RunAsync(step, lost));
             world.Count("regions recovered");
         }

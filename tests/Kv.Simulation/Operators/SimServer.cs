@@ -37,6 +37,7 @@ internal sealed class SimServer
         Meta = new FolderMeta(Engine);
         Calls = new SimFoundingCalls(world, this);
         Self = new StoreInfo { ClientAddress = Options.ClientAddress, PeerAddress = Options.PeerAddress };
+        Self.Labels.Add(Options.Labels.ToDictionary());
         var host = new EntryHost(new ProcessClock(world, this), world.Random.NextUInt64, Calls, Calls, Run);
         Entry = new ClusterEntry(Options, Meta, "the directory", Self, host, OnWaiting, Loggers);
         Exchange = new ExchangeService(Entry.OnStranger, Loggers);
@@ -64,6 +65,9 @@ internal sealed class SimServer
     public StoreParts? Serving { get; private set; }
 
     public bool HasEnded { get; private set; }
+
+    /// <summary>Null = it is ready, or its machine does not check that.</summary>
+    public string? WhyNotReady { get; private set; }
 
     public void Start()
     {
@@ -151,6 +155,7 @@ internal sealed class SimServer
             Clock = _world.Clock,
             Seed = _world.Random.NextUInt64(),
             Logger = Loggers,
+            OnReadiness = Machine.ChecksReadiness ? why => WhyNotReady = why : null,
         };
     }
 

@@ -77,6 +77,7 @@ public sealed class RejectedRetryTests : IDisposable
     public void Rejections_StoreNothing()
     {
         Fill(_rig.Store);
+        _rig.Store.Quotas.SaveIfChanged((IEngine)_rig.Engine);
         _rig.Refused(Keyed(sequence: 1, _now));
         int[] before = CountRows();
 

@@ -105,6 +105,37 @@ public sealed class LevelSizesTests : IDisposable
         Assert.InRange(Measure("", "/").Total.Bytes, 0.8 * Bytes, 1.2 * Bytes);
     }
 
+    /// <summary>Each group begins with rows that compress, which are half of its size.</summary>
+    [Theory]
+    [InlineData(24, 1_000)]
+    [InlineData(1_000, 100)]
+    [InlineData(2, 50_000)]
+    [Sweep(QuickRows = 1)]
+    public void RowsOfMixedCompressibility_AreWithinTheStatedError(int groups, int rows)
+    {
+        for (int group = 0; group < groups; group++)
+        {
+            Put([.. Enumerable.Range(0, rows).Select(i => $"app/{group:D4}:a{i:D5}")], 985, randomBytes: 0);
+            Put([.. Enumerable.Range(0, rows).Select(i => $"app/{group:D4}:b{i:D5}")], 985);
+        }
+
+        _engine.Flush();
+
+        double live = 2_000.0 * groups * rows;
+        Assert.InRange(Measure("", "/").Total.Bytes, 0.8 * live, 1.2 * live);
+    }
+
+    [Fact]
+    public void ExpiredRows_DoNotCount()
+    {
+        using IEngineBatch batch = _engine.NewBatch();
+        batch.Put(ColumnFamily.Data, KeyOf("a/old"), StoredValue.Of(revision: 1, new byte[100], expiry: 1_000));
+        batch.Put(ColumnFamily.Data, KeyOf("a/new"), StoredValue.Of(revision: 1, new byte[5], expiry: 1_001));
+        _engine.Write(batch, sync: false);
+
+        Assert.Equal(10UL, Measure("", "/").Total.Bytes);
+    }
+
     [Fact]
     public void LargeLevel_AmongMoreLevelsThanAreSought_IsNamed()
     {
@@ -123,7 +154,7 @@ public sealed class LevelSizesTests : IDisposable
 
     private PrefixSizesResponse Measure(string prefix, string separator) =>
         new LevelSizes(_engine, ByteString.CopyFromUtf8(prefix), ByteString.CopyFromUtf8(separator))
-            .Measure([Region], TestContext.Current.CancellationToken);
+            .Measure([Region], now: 1_000, TestContext.Current.CancellationToken);
 
     private void Put(string[] keys, int valueBytes, int? randomBytes = null)
     {

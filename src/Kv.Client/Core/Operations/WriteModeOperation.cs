@@ -22,6 +22,9 @@ internal sealed class WriteModeOperation(WriteMode mode, KeyInterval keys) : Reg
     /// <summary>Null = the caller has to be an administrator.</summary>
     public DemotionGrant? Grant { get; init; }
 
+    /// <summary>Whether regions whose keys are lost serve all callers afterwards.</summary>
+    public bool OpensLostKeys { get; init; }
+
     internal override bool IsUrgent => true;
 
     internal override string Kind => "write_mode";
@@ -40,6 +43,7 @@ internal sealed class WriteModeOperation(WriteMode mode, KeyInterval keys) : Reg
     {
         request.WriteMode = mode;
         request.Grant = Grant;
+        request.OpensLostKeys = OpensLostKeys;
     }
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)

@@ -113,6 +113,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         request.FromStandbyService = pump.Options.IsStandbyService && Operation.IsWrite;
         request.PrimaryOnly = Operation.IsPrimaryOnly || !pump.Options.AnySite;
         request.AnySite = !request.PrimaryOnly;
+        request.ForLostKeys = pump.Options.IsForLostKeys;
         if (pump.LaneOf(Region.LeaderStoreId) is { IsDown: true } leader)
         {
             // The store that gets the request may still reach the leader.

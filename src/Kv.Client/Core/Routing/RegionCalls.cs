@@ -414,8 +414,9 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     {
         if (call.Wanted)
         {
+            string message = $"{call.Region}: {error.Message}";
             call.Operation.OnCallFailed(
-                pump, call, new KvDataDamagedException($"{call.Region}: {error.Message}", damaged.StoreId));
+                pump, call, new KvDataDamagedException(message, damaged.StoreId) { IsLost = damaged.IsLost });
         }
     }
 

@@ -13,6 +13,9 @@ internal enum RestoreMode
 
     /// <summary>Keys are added, changed and deleted until the target equals the backup.</summary>
     Replace,
+
+    /// <summary>The same for keys that are lost, where the backup may have none.</summary>
+    Lost,
 }
 
 internal sealed record PartialRestoreOptions
@@ -30,6 +33,9 @@ internal sealed record PartialRestoreOptions
 
     /// <inheritdoc cref="RestoredRange.IncludesLocks"/>
     public bool IncludesLocks { get; init; }
+
+    /// <summary>Whether lost keys may come from a backup of another cluster, such as the other site.</summary>
+    public bool AllowsOtherCluster { get; init; }
 
     /// <summary>Batches in flight.</summary>
     public required int Concurrency { get; init; }

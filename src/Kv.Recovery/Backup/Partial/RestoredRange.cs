@@ -29,6 +29,9 @@ internal sealed class RestoredRange
     /// <summary>Whether the backup's locks count as ordinary keys with a TTL.</summary>
     public bool IncludesLocks { get; init; }
 
+    /// <summary>Is added to each sequence, where the cluster has lost its later positions.</summary>
+    public long SequenceGap { get; init; }
+
     /// <summary>In the backup.</summary>
     public KvRange Source { get; }
 
@@ -49,7 +52,8 @@ internal sealed class RestoredRange
                         + $"{Limits.KeyBytesCeiling}; nothing was written. It is {ByteText.Format(row.Key.Span)}");
             }
 
-            KvViewRow moved = row with { Key = key };
+            long? sequence = row.Sequence is { } next ? Protocol.SequenceGap.Add(next, SequenceGap) : null;
+            KvViewRow moved = row with { Key = key, Sequence = sequence };
             yield return IncludesLocks ? LeasedRows.AsData(moved, readAt) : LeasedRows.AsDataUnlessLock(moved, readAt);
         }
     }

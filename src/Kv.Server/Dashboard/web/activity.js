@@ -26,11 +26,14 @@ const callerRow = (caller) => [
 ];
 
 /** @type {(sizes: Sizes) => void} */
-export function showSizes({ levels, bytes: total, problem }) {
+export function showSizes({ levels, bytes: total, problem, ageMs }) {
   const rows = levels.map((one) => [html("code", {}, keyText(one.prefix)), bytes(one.bytes), bytes(one.diskBytes)]);
+  const unlisted = levels.reduce((rest, one) => rest - one.bytes, total);
+  if (unlisted > 0) rows.push(["not listed: keys without a /, and smaller prefixes", bytes(unlisted), "–"]);
   const list = table("Largest prefixes", ["Prefix:prose", "Size:number", "On disk:number"], rows);
+  const age = `measured ${Math.round(ageMs / 1000)} s ago`;
   if (problem) show("sizes", note(`Unknown: ${problem}.`));
-  else show("sizes", list, note(`All keys and values: about ${bytes(total)}.`));
+  else show("sizes", list, note(`All keys and values: about ${bytes(total)}, ${age}.`));
 }
 
 /** @type {(cluster: Cluster) => void} */

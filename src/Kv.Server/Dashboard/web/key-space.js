@@ -65,7 +65,9 @@ export function showKeySpace(id, regions, selected = 0) {
     const block = (bottom, height, style = colorOf(column.leader)) =>
       svg("rect", { x, width, y: bottom - height, height, class: style });
     const name = column.ids.length === 1 ? `region ${column.id}` : count(column.ids.length, "region");
-    const title = `${name} from ${keyText(column.start)}: ${bytes(column.bytes)}, ${number(column.load)} requests/s`;
+    // The key is isolated, so that right-to-left text does not reorder the line.
+    const start = `\u2068${keyText(column.start)}\u2069`;
+    const title = `${name} from ${start}: ${bytes(column.bytes)}, ${number(column.load)} requests/s`;
     const group = svg("g", { "data-region": column.id }, svg("title", {}, title), block(26, 24));
     group.append(block(70, 1 + (TRACK * column.bytes) / largest), block(114, 1 + (TRACK * column.load) / busiest));
     group.append(block(HEIGHT - 1, HEIGHT - 2, column.ids.includes(selected) ? "selected" : ""));

@@ -1,13 +1,13 @@
 // Polls the store, and shows the view that the address names.
 import { showActivity, showSizes } from "./activity.js";
-import { advice, byId, html, note, show, toneOf } from "./dom.js";
-import { count, keyHex, time } from "./format.js";
+import { byId, note, show } from "./dom.js";
+import { keyHex } from "./format.js";
 import { showOverview } from "./overview.js";
 import { showDetail, showRegions, turnPage } from "./regions.js";
 import { lacksHistory, record, restore } from "./traffic.js";
+import { showOwnFailure, showStale, showVerdict } from "./verdict.js";
 
 const POLL_MS = 1000;
-const SIZES_MS = 30_000;
 const LATE_MS = 5000;
 const TIMEOUT_MS = 15_000;
 
@@ -18,7 +18,7 @@ const keyInput = /** @type {HTMLInputElement} */ (byId("key"));
 
 /** @type {Cluster | undefined} */
 let cluster;
-let sizesDue = 0;
+let isMeasuring = false;
 
 /** @type {() => { view: string, region: number }} */
 function route() {
@@ -26,34 +26,40 @@ function route() {
   return { view: Object.hasOwn(views, view) ? view : "overview", region: Number(region) || 0 };
 }
 
-/** @type {(state: string, summary: string, findings: Content) => void} */
-function showVerdict(state, summary, findings) {
-  document.title = `KvStore: ${state}`;
-  document.body.classList.toggle("stale", ["disconnected", "denied", "waiting"].includes(state));
-  byId("verdict").className = toneOf(state);
-  show("state", state);
-  show("summary", summary);
-  show("findings", findings);
+/** Takes all figures off the screen, since their viewer has lost the right to them.
+ * @type {(cause: string) => void} */
+function showDenial(cause) {
+  cluster = undefined;
+  for (const part of document.querySelectorAll("[data-view] div[id], #detail, #page")) part.replaceChildren();
+  showStale("denied", cluster, cause, "Reload the page to sign in. The password is your token.");
 }
 
-/** @type {(state: string, cause: string) => void} */
-function showStale(state, cause) {
-  showVerdict(state, cluster ? `The figures below are from ${time(cluster.unixMs)}.` : "", html("p", {}, cause));
+/** @type {() => void} */
+function showDisconnected() {
+  for (const store of cluster?.stores ?? []) {
+    if (store.info.id === cluster?.servedBy) Object.assign(store, { state: "unreachable", responds: false });
+    else store.state = "unknown";
+  }
+  showOwnFailure("disconnected", cluster, "does not respond");
+  render();
 }
 
-/** Returns undefined, and says so on the page, if the store does not respond.
+/** A relative address would inherit a token in the page's own, which fetch rejects. With the header, a denial opens no
+ * dialog.
+ * @type {(path: string, signal?: AbortSignal) => Promise<Response>} */
+const ask = (path, signal) =>
+  fetch(new URL(path, location.origin + location.pathname), { signal, headers: { "Kv-Dashboard": "true" } });
+
+/** Returns undefined, and says so on the page, if the store does not respond or denies the request.
  * @type {<T>(path: string) => Promise<T | undefined>} */
 async function load(path) {
   try {
-    const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if ([401, 403].includes(response.status)) {
-      showStale("denied", await response.text());
-      return undefined;
-    }
-    if (!response.ok) throw new Error(`status ${response.status}`);
-    return await response.json();
-  } catch (error) {
-    showStale("disconnected", `This store does not respond (${error}). Every other store has this dashboard too.`);
+    const response = await ask(path, AbortSignal.timeout(TIMEOUT_MS));
+    if (response.ok) return await response.json();
+    if ([401, 403].includes(response.status)) showDenial(await response.text());
+    else showOwnFailure("disconnected", cluster, `responds with status ${response.status}`);
+  } catch {
+    showDisconnected();
   }
 }
 
@@ -74,27 +80,18 @@ async function refreshDetail() {
   const { region } = route();
   /** @type {RegionDetail | null | undefined} */
   const detail = region ? await load(`region.json?id=${region}`) : undefined;
-  if (detail !== undefined && region === route().region) showDetail(region, detail);
+  if (cluster && detail !== undefined && region === route().region) showDetail(region, detail);
 }
 
 /** @type {() => Promise<void>} */
 async function refresh() {
-  const late = setTimeout(showStale, LATE_MS, "waiting", "This store is slow to respond.");
+  const late = setTimeout(() => showOwnFailure("waiting", cluster, "is slow to respond"), LATE_MS);
   /** @type {Cluster | undefined} */
   const next = await load("cluster.json");
   clearTimeout(late);
   if (!next || paused.checked) return;
   cluster = next;
-  const { id, state, stores, regions, findings, unixMs, lastBackupUnixMs, standbyUnixMs } = next;
-  const facts = [count(stores.length, "store"), count(regions.length, "user region"), `cluster ${id}`, time(unixMs)];
-  if (standbyUnixMs !== null) {
-    const lag = Math.max(0, Math.round((unixMs - standbyUnixMs) / 1000));
-    facts.push(standbyUnixMs ? `standby, ${lag} s behind its primary` : "standby, first copy not finished");
-  } else if (lastBackupUnixMs !== null) {
-    facts.push(lastBackupUnixMs ? `last verified backup ${time(lastBackupUnixMs)}` : "no verified backup");
-  }
-  const safe = html("p", {}, "Every region survives the loss of any one store.");
-  showVerdict(state, id ? facts.join(" · ") : "", findings.length > 0 ? advice(findings) : safe);
+  showVerdict(next);
   if (lacksHistory(next)) restore(next, (await load("history.json")) ?? []);
   record(next);
   render();
@@ -102,14 +99,22 @@ async function refresh() {
   void refreshSizes();
 }
 
-/** The stores read from their disks for this, so only a visible table asks.
+/** The stores read from their disks for this, so only a visible table asks. They repeat a recent measurement.
  * @type {() => Promise<void>} */
 async function refreshSizes() {
-  if (route().view !== "activity" || performance.now() < sizesDue) return;
-  sizesDue = performance.now() + SIZES_MS;
+  if (route().view !== "activity" || isMeasuring) return;
+  isMeasuring = true;
+  const response = await ask("sizes.json").catch(() => undefined);
   /** @type {Sizes | undefined} */
-  const sizes = await load("sizes.json");
-  if (sizes) showSizes(sizes);
+  const sizes = response?.ok ? await response.json().catch(() => undefined) : undefined;
+  isMeasuring = false;
+  if (sizes && cluster) showSizes(sizes);
+}
+
+/** @type {(hex: string | null, found: null | undefined) => string} */
+function whyNotFound(hex, found) {
+  if (hex === null) return "Invalid hexadecimal or base64.";
+  return found === null ? "The stores of this key's region do not respond." : "This page's store cannot be asked now.";
 }
 
 byId("search").addEventListener("submit", async (event) => {
@@ -118,8 +123,11 @@ byId("search").addEventListener("submit", async (event) => {
   /** @type {RegionDetail | null | undefined} */
   const found = hex === null ? null : await load(`region.json?key=${hex}`);
   if (found) location.hash = `regions/${found.region.id}`;
-  else keyInput.setCustomValidity(hex === null ? "Invalid hexadecimal or base64." : "No reachable store has this key.");
+  else keyInput.setCustomValidity(whyNotFound(hex, found));
   keyInput.reportValidity();
+});
+paused.addEventListener("change", () => {
+  if (paused.checked) showStale("paused", cluster, "The page does not ask the cluster until you resume the updates.");
 });
 keyInput.addEventListener("keydown", () => keyInput.setCustomValidity(""));
 keyInput.addEventListener("input", () => keyInput.setCustomValidity(""));

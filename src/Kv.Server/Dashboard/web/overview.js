@@ -55,7 +55,11 @@ export function showOverview({ stores, regions }) {
     showChart(id, points, Object.fromEntries(colors), format);
   }
   const figures = ["Leaders:number", "Replicas:number", "Data:number", "Free:number"];
-  show("stores", table("Stores", ["Store", "State", "Address:prose", "Version", ...figures], stores.map(storeRow)));
+  show(
+    "stores",
+    table("Stores", ["Store", "State", "Address:prose", "Version", ...figures], stores.map(storeRow)),
+    note("Leaders and replicas include region 1. It holds users and settings, and none of your keys."),
+  );
   showLinks(stores);
   showKeySpace("key-space", regions);
 }

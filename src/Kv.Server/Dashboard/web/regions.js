@@ -37,8 +37,10 @@ export function showRegions({ regions }, selected) {
   show("region-list", regionTable("Regions", regions.slice(page * PAGE_ROWS, (page + 1) * PAGE_ROWS)));
   show("page", `Page ${page + 1} of ${lastPage + 1}, ${count(regions.length, "region")}`);
   byId("pager").hidden = lastPage === 0;
-  byId("previous").toggleAttribute("disabled", page === 0);
-  byId("next").toggleAttribute("disabled", page === lastPage);
+
+  // A disabled button would drop the focus.
+  byId("previous").setAttribute("aria-disabled", String(page === 0));
+  byId("next").setAttribute("aria-disabled", String(page === lastPage));
   byId("detail").hidden = selected === 0;
 }
 

@@ -47,6 +47,11 @@ internal sealed class Merges(LoopParts loop)
             return refusal;
         }
 
+        if (target.Handle.IsLost || source.Handle.IsLost)
+        {
+            return "the keys of one of the regions are lost";
+        }
+
         return loop.Changes.Propose(target, new RegionCommand
         {
             TargetBeginsMerge = new TargetBeginsMerge

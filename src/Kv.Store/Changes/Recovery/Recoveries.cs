@@ -36,6 +36,7 @@ internal sealed class Recoveries(LoopParts loop)
             DiskCrowded = loop.Context.Room.Picture.State != Protocol.Raft.V1.DiskState.Roomy,
             VotersMin = (uint)loop.Orders.VotersMin,
             Slowness = loop.Slowness.Current,
+            SystemTerm = loop.Stores.SystemLeader.Term,
         };
         loop.Links.AddTo(survey);
         foreach (StoreInfo other in loop.Stores.Others())
@@ -52,6 +53,10 @@ internal sealed class Recoveries(LoopParts loop)
             {
                 survey.SilentStores.Add(other.Id);
                 survey.SilentMs[other.Id] = (ulong)loop.Now.MsSince(loop.Contacts.ContactOf(id).LastHeard);
+            }
+            else if (!loop.Contacts.Hears(id))
+            {
+                survey.UnheardStores.Add(other.Id);
             }
         }
 
@@ -74,7 +79,8 @@ internal sealed class Recoveries(LoopParts loop)
                 WriteMode = peer.Handle.WriteMode,
                 WriteModeMs = Sites.WriteModeMs(peer.Handle, loop.RegionClock),
                 Corrupt = peer.Handle.Damage is not null,
-                Leaving = peer.Membership.Removal != LogIndex.Zero,
+                Revision = peer.Handle.Revision,
+                IsLost = peer.Handle.IsLost,
                 CorruptKeys = DataDamage.KeysWithoutCopy(corruptTables, peer.Handle.Descriptor),
             });
         }
@@ -107,6 +113,13 @@ internal sealed class Recoveries(LoopParts loop)
     /// </summary>
     public void Recover(UnsafeRecoverRequest request, Action<string?> done)
     {
+        if (request.Recreation is not null)
+        {
+            done(request.LostStores.Select(WhyNotLost).FirstOrDefault(static why => why is not null)
+                ?? Recreate(request));
+            return;
+        }
+
         var region = new RegionId(request.RegionId);
         StorePeer? peer = loop.Peers.Find(region);
         StoppedPeer? stopped = loop.Stopped.All.GetValueOrDefault(region);
@@ -137,6 +150,36 @@ internal sealed class Recoveries(LoopParts loop)
         RegionApplier applier = peer?.Applier ?? stopped!.Applier;
         loop.Log.AfterWrite(() => TakeLogForCommitted(
             applier, request.StartKey.ToByteArray(), request.EndKey.ToByteArray(), done));
+    }
+
+    /// <summary>Null when it was done, else why not.</summary>
+    private string? Recreate(UnsafeRecoverRequest request)
+    {
+        PeerRecord record = RecreatedRegion.RecordOf(request, loop.Context.Id);
+        RegionDescriptor region = record.Descriptor;
+        if (loop.Context.Protocol.Current < ProtocolVersion.OneCluster)
+        {
+            return $"only protocol {ProtocolVersion.OneCluster} can mark keys as lost, and it is not active";
+        }
+
+        RegionDescriptor? holder = loop.Table.All.Select(static one => one.Descriptor)
+            .Concat(loop.Stopped.All.Values.Select(static one => one.Region))
+            .FirstOrDefault(other => other.Contains(region.Start) || region.Contains(other.Start));
+        if (holder is not null)
+        {
+            return $"store {loop.Context.Id} has a replica of region {holder.Id} in that range";
+        }
+
+        if (loop.Tombstones.All.GetValueOrDefault(region.Id).Value >= request.Recreation.PeerId)
+        {
+            return $"store {loop.Context.Id} has had a later peer of region {region.Id}";
+        }
+
+        loop.Lost.Declare(request.LostStores);
+        AppliedState state = RecreatedRegion.Write(loop.Context.Engine, record, request, loop.RegionClock.Now());
+        Reopen(loop.Factory.LoadApplier(record, region.Peers[0], state));
+        StoreLog.RegionRecreated(loop.Context.Logger, region.Id.Value);
+        return null;
     }
 
     /// <summary>

@@ -26,10 +26,12 @@ WRITE_PRESSURE_CAUSE_MEMTABLES: WritePressureCause
 WRITE_PRESSURE_CAUSE_NONE: WritePressureCause
 
 class DataDamaged(_message.Message):
-    __slots__ = ["store_id"]
+    __slots__ = ["is_lost", "store_id"]
+    IS_LOST_FIELD_NUMBER: _ClassVar[int]
     STORE_ID_FIELD_NUMBER: _ClassVar[int]
+    is_lost: bool
     store_id: int
-    def __init__(self, store_id: _Optional[int] = ...) -> None: ...
+    def __init__(self, store_id: _Optional[int] = ..., is_lost: bool = ...) -> None: ...
 
 class DeadlineExceeded(_message.Message):
     __slots__ = []

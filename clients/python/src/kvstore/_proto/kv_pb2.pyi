@@ -385,15 +385,17 @@ class RegionContext(_message.Message):
     def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["any_site", "changes", "cluster_id", "from_standby_service", "get", "grant", "id", "multi_get", "primary_only", "region_id", "response_bytes_max", "routed_for", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write", "write_mode"]
+    __slots__ = ["any_site", "changes", "cluster_id", "for_lost_keys", "from_standby_service", "get", "grant", "id", "multi_get", "opens_lost_keys", "primary_only", "region_id", "response_bytes_max", "routed_for", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write", "write_mode"]
     ANY_SITE_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    FOR_LOST_KEYS_FIELD_NUMBER: _ClassVar[int]
     FROM_STANDBY_SERVICE_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
     GRANT_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     MULTI_GET_FIELD_NUMBER: _ClassVar[int]
+    OPENS_LOST_KEYS_FIELD_NUMBER: _ClassVar[int]
     PRIMARY_ONLY_FIELD_NUMBER: _ClassVar[int]
     REGION_ID_FIELD_NUMBER: _ClassVar[int]
     RESPONSE_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
@@ -414,11 +416,13 @@ class Request(_message.Message):
     any_site: bool
     changes: ChangesRequest
     cluster_id: int
+    for_lost_keys: bool
     from_standby_service: bool
     get: GetCommand
     grant: DemotionGrant
     id: int
     multi_get: MultiGetRequest
+    opens_lost_keys: bool
     primary_only: bool
     region_id: int
     response_bytes_max: int
@@ -436,7 +440,7 @@ class Request(_message.Message):
     wait: KeyWait
     write: WriteCommand
     write_mode: _common_pb2.WriteMode
-    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ..., from_standby_service: bool = ..., routed_for: _Optional[str] = ..., primary_only: bool = ..., grant: _Optional[_Union[DemotionGrant, _Mapping]] = ..., any_site: bool = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ..., from_standby_service: bool = ..., routed_for: _Optional[str] = ..., primary_only: bool = ..., grant: _Optional[_Union[DemotionGrant, _Mapping]] = ..., any_site: bool = ..., for_lost_keys: bool = ..., opens_lost_keys: bool = ...) -> None: ...
 
 class ReservedRange(_message.Message):
     __slots__ = ["end_key", "index"]

@@ -102,6 +102,12 @@ class Board:
             self._consider(Entry(change.key, change.value, change.revision, None), job.key, may_offer=False)
         return True
 
+    def on_left_slot(self, job: Offer) -> None:
+        """The job has ended, or only waits for its last write. Another suspect may run now."""
+        if self._suspect is job:
+            self._suspect = None
+            self.scan_all()
+
     def on_ended(self, job: Offer, outcome: str) -> None:
         """A worker that meets another in a lane leaves it, and continues at a random one."""
         self._forget(job)
@@ -181,6 +187,4 @@ class Board:
 
     def _forget(self, job: Offer) -> None:
         self._own.pop(job.row.key, None)
-        if self._suspect is job:
-            self._suspect = None
-            self.scan_all()
+        self.on_left_slot(job)

@@ -23,6 +23,7 @@ from .._leftovers import current_task
 from .._values import Data, Entry
 from ._layout import Record
 from ._outages import Outages
+from ._place import Place, is_rejection
 
 T = TypeVar("T")
 
@@ -59,9 +60,11 @@ def _is_outage(cause: KvError) -> bool:
 
 
 class Claim:
-    def __init__(self, client: aio.Client, key: bytes, value: bytes, ttl: float) -> None:
+    def __init__(self, client: aio.Client, key: bytes, value: bytes, ttl: float, place: Place) -> None:
+        self.place = place
         self.was_late = False  # It expired before the handler could start.
         self.is_completed = False
+        self.is_postponed = False  # Its completion was rejected while too many jobs waited.
         self.is_unconfirmed = False  # The cluster has not taken a renewal that was sent in time.
         self.is_ended = False  # The attempt is over, or its handler is cancelled.
         self.completion: asyncio.Task[Any] | None = None  # The handler's last call to complete the job.
@@ -108,14 +111,15 @@ class Claim:
                     return self.is_completed
 
     async def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T], outages: Outages) -> T:
-        """Retries while the claim holds, so that an outage does not fail work that is done."""
+        """Retries while the claim holds, so that neither an outage nor a quota fails work that is done."""
         doubt: KvError | None = None
         while True:
             try:
                 return await self._commit(function)
             except KvError as cause:
                 doubt = doubt or (cause if isinstance(cause, InDoubtError) else None)
-                if _is_outage(cause) and not self.is_ended:
+                self.is_postponed = is_rejection(cause) and not self.is_ended and not self.place.try_leave()
+                if _is_outage(cause) and not self.is_ended and not self.is_postponed:
                     await outages.pause(cause)
                     if not self.is_ended:
                         continue
@@ -170,7 +174,7 @@ class Job:
     def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> Awaitable[T]:
         """Completes the job in one transaction with the function's writes, which therefore commit exactly once.
 
-        The function runs again after a conflict or an outage, for as long as the claim holds.
+        The function runs again after a conflict, an outage or a rejection by a quota, for as long as the claim holds.
         Raises ClaimLostError if the job is completed already, or another worker has it.
         """
         if current_task() is None:

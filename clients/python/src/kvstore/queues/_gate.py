@@ -5,8 +5,7 @@ A job that may kill the process runs alone, so that the crash is surely its own.
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import ExitStack
 from weakref import WeakKeyDictionary
 
 from .. import aio
@@ -23,26 +22,26 @@ class Gate:
         self._running_count = 0
         self._closed_by: object = None
 
-    @asynccontextmanager
-    async def passing(self, *, wants_alone: bool, stopped: asyncio.Event) -> AsyncIterator[bool]:
-        """Yields whether the job is alone. It does not wait once the worker has stopped."""
+    async def enter(self, until: ExitStack, *, wants_alone: bool, stopped: asyncio.Event) -> bool:
+        """Returns whether the job is alone. It does not wait once the worker has stopped."""
         while self._closed_by is not None and not stopped.is_set():
             await asyncio.sleep(_LOOK_SECONDS)
         job = object()
         self._running_count += 1
-        try:
-            if wants_alone and not stopped.is_set():
-                self._closed_by = job
-                deadline = time.monotonic() + _WAIT_SECONDS_MAX
-                while self._running_count > 1 and time.monotonic() < deadline and not stopped.is_set():
-                    await asyncio.sleep(_LOOK_SECONDS)
-                if self._running_count > 1:
-                    self._closed_by = None
-            yield self._closed_by is job
-        finally:
-            self._running_count -= 1
-            if self._closed_by is job:
+        until.callback(self._leave, job)
+        if wants_alone and not stopped.is_set():
+            self._closed_by = job
+            deadline = time.monotonic() + _WAIT_SECONDS_MAX
+            while self._running_count > 1 and time.monotonic() < deadline and not stopped.is_set():
+                await asyncio.sleep(_LOOK_SECONDS)
+            if self._running_count > 1:
                 self._closed_by = None
+        return self._closed_by is job
+
+    def _leave(self, job: object) -> None:
+        self._running_count -= 1
+        if self._closed_by is job:
+            self._closed_by = None
 
 
 _by_client = WeakKeyDictionary[aio.Client, Gate]()

@@ -14,6 +14,8 @@ from .._values import to_bytes, to_json
 _LANES_PER_KIND = 32
 _NAME_BYTES_MAX = 256
 _HEADER_BYTES_MAX = 32 << 10
+_POSTPONED_SECONDS_MIN = 10
+_POSTPONED_SECONDS_MAX = 3600
 _IN_LANE = re.compile(rb"(ready|delayed)/([0-2][0-9]|3[01])/(?:(?:([0-9a-f]{12})/)?([0-9a-f]{32})\Z)?")
 
 LANE_COUNT = 2 * _LANES_PER_KIND
@@ -81,10 +83,15 @@ class Record:
 
     payload: bytes
     attempts: int = 0
+    postponed: int = 0  # How often the job was given back because its completion was rejected.
     claim_ms: int = 0
     claim: str | None = None
     error: str | None = None
     traceparent: str | None = None
+
+    @property
+    def postponed_seconds(self) -> float:
+        return min(_POSTPONED_SECONDS_MAX, _POSTPONED_SECONDS_MIN * 2.0 ** (self.postponed - 1))
 
     def failed(self, error: str) -> "Record":
         readable = error[:ERROR_LENGTH_MAX].encode(errors="replace").decode()
@@ -106,11 +113,11 @@ def parse_record(value: bytes) -> Record | None:
         return None
     if not isinstance(header, dict):
         return None
-    attempts, claim_ms = header.get("attempts", 0), header.get("claim_ms", 0)
+    counts = [header.get(name, 0) for name in ("attempts", "postponed", "claim_ms")]
     texts = [header.get(name) for name in ("claim", "error", "traceparent")]
-    if not _is_count(attempts, ATTEMPTS_MAX) or not _is_count(claim_ms, CLAIM_SECONDS_MAX * 1000):
+    if not all(map(_is_count, counts, (ATTEMPTS_MAX, ATTEMPTS_MAX, CLAIM_SECONDS_MAX * 1000))):
         return None
-    return Record(payload, attempts, claim_ms, *texts) if all(isinstance(one, str | None) for one in texts) else None
+    return Record(payload, *counts, *texts) if all(isinstance(one, str | None) for one in texts) else None
 
 
 def _is_count(value: object, most: int) -> bool:

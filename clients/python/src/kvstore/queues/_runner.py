@@ -17,6 +17,7 @@ from ._claim import Claim, Job
 from ._layout import ALONE_MARK, ATTEMPTS_MAX, EXPIRED_ERROR, Keys, Record, new_id, parse_record
 from ._options import WorkerOptions, delay_after
 from ._outages import Outages, log
+from ._place import WAITING_MAX, Place, is_rejection
 
 Handler = Callable[[Job], Awaitable[object]]
 
@@ -54,16 +55,16 @@ class Runner:
         stored = parse_record(job.row.value)
         return job.is_excused or not (stored and stored.claim and stored.claim.startswith(ALONE_MARK))
 
-    async def run(self, job: Offer, *, is_alone: bool = False) -> str:
-        """Returns the outcome: missed, completed, retried, dead, released or lost."""
+    async def run(self, job: Offer, place: Place, *, is_alone: bool) -> str:
+        """Returns the outcome: missed, completed, retried, dead, released, postponed or lost."""
         record, job_id = job.record, job.key.id
         if record is None or job_id is None:
-            return await self._set_aside(job)
+            return await self._set_aside(job, place)
         attempt = min(record.attempts + 1, ATTEMPTS_MAX)
         mark = (ALONE_MARK if is_alone else "") + secrets.token_hex(8)
         claimed = replace(record, attempts=attempt, claim=mark, claim_ms=int(self._ttl * 1000))
-        claim = Claim(self._client, job.row.key, claimed.to_bytes(), self._ttl)
-        release = partial(self._end, "released", lambda: claim.try_move(job.row.key, record.to_bytes()))
+        claim = Claim(self._client, job.row.key, claimed.to_bytes(), self._ttl, place)
+        release = partial(self._end, "released", place, lambda: claim.try_move(job.row.key, record.to_bytes()))
         try:
             if not await claim.try_write(job.row):
                 return "missed"
@@ -84,13 +85,16 @@ class Runner:
                     log.warning(message, self._keys.name, job_id, error, exc_info=failure)
                 return "completed"
             if error is None and not claim.was_late:
-                return await self._end("completed", claim.try_delete)
+                return await self._end("completed", place, claim.try_delete)
             is_cut_off = claim.is_unconfirmed and claim.seconds_left <= 0
             if error is None or self._is_aborted or is_cut_off:
                 return await release()
+            if claim.is_postponed:
+                return await self._postpone(claim, job_id, record, failure)
             may_be_last = is_alone or error != EXPIRED_ERROR
             return await self._fail(claim, job_id, claimed.failed(error), failure, may_be_last=may_be_last)
         finally:
+            claim.is_ended = True
             # A handler that continues after its timeout only keeps its slot.
             if not handling.done():
                 await asyncio.gather(handling, return_exceptions=True)
@@ -102,7 +106,9 @@ class Runner:
         timeout = None if self._options.handler_timeout is None else to_seconds(self._options.handler_timeout)
         log_if_long = self._long_run_log(job_id)
         try:
-            async with asyncio.timeout(timeout):
+            async with asyncio.timeout(timeout) as limit:
+                # A handler whose completion waits has done its work.
+                claim.place.slot.callback(lambda: None if claim.is_ended or limit.expired() else limit.reschedule(None))
                 is_held = await claim.renew_during(handling, log_if_long)
                 claim.is_ended = True
                 if not is_held:
@@ -143,6 +149,14 @@ class Runner:
         if claim.completion is not None:
             await claim.completion
 
+    async def _postpone(self, claim: Claim, job_id: str, unclaimed: Record, rejection: BaseException | None) -> str:
+        """The job is as it was before its claim, so a quota never makes it a dead letter."""
+        postponed = replace(unclaimed, postponed=min(unclaimed.postponed + 1, ATTEMPTS_MAX))
+        message = "job %s of %s runs again in %.0f s, since %d others wait for their completion: %s"
+        log.warning(message, job_id, self._keys.name, postponed.postponed_seconds, WAITING_MAX, rejection)
+        key = self._keys.delayed(job_id, postponed.postponed_seconds)
+        return await self._end("postponed", claim.place, lambda: claim.try_move(key, postponed.to_bytes()))
+
     async def _fail(
         self, claim: Claim, job_id: str, failed: Record, cause: BaseException | None = None, *, may_be_last: bool = True
     ) -> str:
@@ -150,7 +164,7 @@ class Runner:
             outcome, key = "dead", self._keys.dead(job_id)
         else:
             outcome, key = "retried", self._keys.delayed(job_id, delay_after(failed.attempts, self._options))
-        outcome = await self._end(outcome, lambda: claim.try_move(key, failed.to_bytes()))
+        outcome = await self._end(outcome, claim.place, lambda: claim.try_move(key, failed.to_bytes()))
         level = logging.ERROR if outcome == "dead" else logging.WARNING
         message = "attempt %d at job %s of %s failed (%s): %s"
         # The exception has the stacks.
@@ -160,16 +174,16 @@ class Runner:
         log.log(level, message, failed.attempts, job_id, self._keys.name, outcome, reason, exc_info=cause)
         return outcome
 
-    async def _set_aside(self, job: Offer) -> str:
+    async def _set_aside(self, job: Offer, place: Place) -> str:
         """A malformed job becomes a dead letter with its value unchanged."""
         job_id = job.key.id or new_id()
-        unchanged = Claim(self._client, job.row.key, job.row.value, ttl=0)
+        unchanged = Claim(self._client, job.row.key, job.row.value, 0, place)
         if not await unchanged.try_move(self._keys.dead(job_id), job.row.value):
             return "missed"
         log.error("job %s of %s is a dead letter: it does not have the format of a job", job_id, self._keys.name)
         return "dead"
 
-    async def _end(self, outcome: str, write: Callable[[], Awaitable[bool]]) -> str:
+    async def _end(self, outcome: str, place: Place, write: Callable[[], Awaitable[bool]]) -> str:
         """The write is safe to repeat, so an outage does not make the job run again."""
         while True:
             try:
@@ -177,4 +191,6 @@ class Runner:
             except KvError as cause:
                 if self._is_aborted or isinstance(cause, InvalidRequestError):
                     raise
+                if is_rejection(cause):
+                    place.try_leave()
                 await self._outages.pause(cause)

@@ -14,6 +14,7 @@ from ._gate import Gate, gate_of
 from ._layout import Keys
 from ._options import WorkerOptions
 from ._outages import Outages
+from ._place import Place
 from ._runner import Handler, Runner
 
 
@@ -28,7 +29,7 @@ class _Slots:
         self._outages = outages
         self._delay = ClaimDelay()
 
-    async def run(self, job: Offer) -> None:
+    async def run(self, job: Offer, place: Place) -> None:
         # A worker with a backlog does not wait.
         is_idle = self._board.until_next_scan() > 0
         if is_idle and (delay := self._delay.next()):
@@ -38,10 +39,11 @@ class _Slots:
             self._delay.on_still_free(delay)
         outcome = "lost"
         try:
-            async with self._gate.passing(wants_alone=self._runner.wants_alone(job), stopped=self.stopped) as is_alone:
-                began = time.monotonic()
-                if not self.stopped.is_set():
-                    outcome = await self._runner.run(job, is_alone=is_alone)
+            wants_alone = self._runner.wants_alone(job)
+            is_alone = await self._gate.enter(place.slot, wants_alone=wants_alone, stopped=self.stopped)
+            began = time.monotonic()
+            if not self.stopped.is_set():
+                outcome = await self._runner.run(job, place, is_alone=is_alone)
             if is_idle and outcome == "missed":
                 self._delay.on_missed(time.monotonic() - began)
         except KvError as cause:
@@ -60,13 +62,18 @@ async def run_worker(client: aio.Client, keys: Keys, handler: Handler, options: 
     jobs = _Slots(board, runner, gate_of(client), outages)
     slots = asyncio.Semaphore(options.concurrency)
     running = set[asyncio.Task[None]]()
+    waiting = set[Place]()
 
     async def run_in_slot(job: Offer) -> None:
+        place = Place(waiting)
+        place.slot.callback(slots.release)
+        place.slot.callback(finder.wake)
+        place.slot.callback(board.on_left_slot, job)
         try:
-            await jobs.run(job)
+            await jobs.run(job, place)
         finally:
             finder.wake()
-            slots.release()
+            place.end()
 
     try:
         async with aclosing(finder):
