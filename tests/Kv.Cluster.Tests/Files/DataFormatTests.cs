@@ -212,6 +212,26 @@ public sealed partial class DataFormatTests : IDisposable
             (await Kvctl.RunAsync(seeds, "put", "logs/2", "b")).Error.Contains("quota reached") ? null : "accepted");
     }
 
+    /// <summary>A killed store with a reached quota, and a re-created region from m on.</summary>
+    [Long]
+    [Fact]
+    public async Task StoreWithLostKeys_RejectsThemUntilTheyAreOpened_AndKeepsItsQuotaReached()
+    {
+        await ExtractAsync("lost-keys.tar.gz");
+        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
+        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["store"], addresses));
+        string[] seeds = [addresses.Client];
+
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(seeds, "put", "a/2", "b") is { ExitCode: not 0 } no && !no.Error.Contains("quota")
+                ? no.Error
+                : null);
+
+        (await Kvctl.RunAsync(seeds, "get", "m/1")).FailedWith(1, "were lost");
+        await RunAsync(seeds, "unsafe", "open", "--yes");
+        Assert.Equal("a/1\tkept\n", await RunAsync(seeds, "scan"));
+    }
+
     /// <summary>A standby after an emergency promotion, which has yet to demote its primary, and its backup.</summary>
     [Long]
     [Fact]
