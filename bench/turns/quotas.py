@@ -14,6 +14,7 @@ from clusters import BenchError, Cluster, Shape, wait_until
 KEY_BYTES = len("t/000/000000000")
 LEVELS = 256
 ROWS_PER_DELETE = 100
+TRANSACTION_KEYS_MAX = 1_000
 REST_SECONDS = 10
 
 
@@ -68,26 +69,23 @@ def report_release(cluster: Cluster, count: int, size: int) -> None:
     """The deletes touch every region, and only their last tenth brings the size below the quota."""
     cluster.kvctl("quota", "set", "t/", str(size - size * 9 // 10 // ROWS_PER_DELETE))
     print(f"a new quota rejects writes after {seconds_until(cluster, accepts=False):.1f} s")
-    deletes = (f'{{"key":"{key_of("t/", row, count)}","delete":true}}\n' for row in range(0, count, ROWS_PER_DELETE))
-    file = write_file(cluster, deletes)
     time.sleep(REST_SECONDS)
-    cluster.kvctl("import", file)
+    deletes = [f"delete {key_of('t/', row, count)}\n" for row in range(0, count, ROWS_PER_DELETE)]
+    transactions = 1 + len(deletes) // TRANSACTION_KEYS_MAX
+    for first in range(transactions):
+        cluster.kvctl("txn", write_file(cluster, deletes[first::transactions]))
     print(f"writes resume {seconds_until(cluster, accepts=True):.1f} s after the deletes")
 
 
-def report_excess(cluster: Cluster, count: int, size: int, value_bytes: int) -> None:
+def report_excess(cluster: Cluster, count: int, size: int, value_bytes: int, rate: float) -> None:
     limit = size // 4
     cluster.kvctl("quota", "set", "u/", str(limit))
     file = write_file(cluster, rows_of("u/", count, value_bytes))
-    began = time.monotonic()
     with contextlib.suppress(BenchError):
         cluster.kvctl("import", file)
-    seconds = time.monotonic() - began
     time.sleep(3 * REST_SECONDS)
-    used = cluster.kvctl("quota", "list")[-1]["used_bytes"]
-    rate = used / seconds
-    excess = f"the writes of {(used - limit) / rate:.1f} s"
-    print(f"an import of {rate / 2**20:.0f} MiB/s exceeds a quota of {limit >> 20} MiB by {excess}")
+    excess = cluster.kvctl("quota", "list")[-1]["used_bytes"] - limit
+    print(f"an import exceeds {limit >> 20} MiB by {excess >> 20} MiB, or {excess / rate:.1f} s of its writes")
 
 
 def main() -> None:
@@ -96,12 +94,15 @@ def main() -> None:
     size = count * (KEY_BYTES + options.value)
     with contextlib.closing(Cluster(".", Shape(1, count, options.value, stores=options.stores))) as cluster:
         cluster.start()
-        cluster.kvctl("import", write_file(cluster, rows_of("t/", count, options.value)))
+        file = write_file(cluster, rows_of("t/", count, options.value))
+        began = time.monotonic()
+        cluster.kvctl("import", file)
+        rate = size / (time.monotonic() - began)
         time.sleep(3 * REST_SECONDS)
-        print(f"{count} rows in {len(cluster.kvctl('region', 'list')) - 1} regions")
+        print(f"{count} rows in {len(cluster.kvctl('region', 'list')) - 1} regions, at {rate / 2**20:.0f} MiB/s")
         report_du(cluster, size)
         report_release(cluster, count, size)
-        report_excess(cluster, count, size, options.value)
+        report_excess(cluster, count, size, options.value, rate)
 
 
 if __name__ == "__main__":

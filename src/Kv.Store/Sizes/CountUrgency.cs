@@ -9,12 +9,12 @@ internal enum CountUrgency
     /// <summary>It has changed, but too little to reach its quota.</summary>
     Routine,
 
-    /// <summary>It has changed enough to matter for its quota, or at a reached one.</summary>
+    /// <summary>It has shrunk much, or has changed at a reached quota.</summary>
     Due,
 
-    /// <summary>It has no count.</summary>
-    First,
+    /// <summary>It may have reached its quota, or has no count.</summary>
+    Urgent,
 
-    /// <summary>It has shrunk so much that writes may resume.</summary>
+    /// <summary>At a reached quota, it has no count, or has shrunk so much that writes may resume.</summary>
     Release,
 }

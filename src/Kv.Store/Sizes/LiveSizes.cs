@@ -15,6 +15,7 @@ internal sealed class LiveSizes(IEngine engine, ulong now, CancellationToken can
 {
     private const int SamplesMin = 512;
     private const int SamplesMax = 32_768;
+    private const int Growth = 4;
     private const long SampleFileBytes = 48 << 10;
     private const long SampleBytesMax = 512 << 10;
 
@@ -22,11 +23,14 @@ internal sealed class LiveSizes(IEngine engine, ulong now, CancellationToken can
     private const long BlockBytes = 2 << 10;
 
     /// <summary>Samples that differ more, as a standard error of the total, are repeated in a greater number.</summary>
-    private const double ErrorShareMax = 0.03;
-    private const long ReadBytesMax = 1 << 30;
+    private const double ErrorShareMax = 0.05;
+
+    /// <summary>No round begins that would bring the cost above this. Stepping to a row costs some bytes too.</summary>
+    private const long CostBytesMax = 1 << 30;
+    private const long RowCostBytes = 256;
 
     private readonly DeterministicRandom _random = new(1);
-    private long _readBytes;
+    private long _costBytes;
 
     /// <summary>Returns the live bytes of each range, and those of them that are in no file yet.</summary>
     public (long Bytes, long UnflushedBytes)[] Measure(IReadOnlyList<Piece> ranges)
@@ -39,28 +43,34 @@ internal sealed class LiveSizes(IEngine engine, ulong now, CancellationToken can
 
     private (long Bytes, long UnflushedBytes)[] MeasureOnce(IReadOnlyList<Piece> ranges)
     {
-        _readBytes = 0;
+        _costBytes = 0;
         long[] unflushed = [.. ranges.Select(UnflushedBytesOf)];
         long[] fileBytes = [.. ranges.Select(range => range.FileBytesIn(engine))];
         double allFileBytes = Math.Max(1, fileBytes.Sum());
-        for (int count = SamplesMin; ; count *= 4)
+        for (int count = SamplesMin; ; count *= Growth)
         {
             double[][] samples =
                 [.. ranges.Select((range, i) => Sample(range, (int)Math.Ceiling(count * fileBytes[i] / allFileBytes)))];
             (long Bytes, long)[] sizes =
                 [.. samples.Select((some, i) => ((long)some.Sum() + unflushed[i], unflushed[i]))];
-            double error = ErrorOf([.. samples.SelectMany(static some => some.Skip(1))]);
+            double error = ErrorOf([.. samples.Select(static some => some[1..])]);
             if (error <= ErrorShareMax * sizes.Sum(static size => size.Bytes)
-                || count >= SamplesMax || _readBytes >= ReadBytesMax)
+                || count >= SamplesMax || _costBytes * (1 + Growth) > CostBytesMax)
             {
                 return sizes;
             }
         }
     }
 
-    /// <summary>The standard error of the samples' sum, by the differences between neighbors.</summary>
-    private static double ErrorOf(double[] samples) =>
-        Math.Sqrt(samples.Zip(samples.Skip(1), static (one, next) => (one - next) * (one - next)).Sum() / 2);
+    /// <summary>
+    /// The standard error of the sum of all ranges' samples, by the differences between neighbors. That two ranges
+    /// differ is no error, so only those with a single sample are compared with each other.
+    /// </summary>
+    private static double ErrorOf(double[][] ranges) => Math.Sqrt(ranges
+        .Where(static samples => samples.Length > 1)
+        .Append([.. ranges.Where(static samples => samples.Length == 1).Select(static samples => samples[0])])
+        .Sum(static samples => samples.Zip(samples.Skip(1), static (one, next) => (one - next) * (one - next))
+            .DefaultIfEmpty().Average() * samples.Length / 2));
 
     /// <summary>
     /// The range's file bytes are laid over the numbers from 0 to the count, and each unit has a sample at a random
@@ -121,11 +131,12 @@ internal sealed class LiveSizes(IEngine engine, ulong now, CancellationToken can
     {
         using IEngineIterator rows = engine.Walk(ColumnFamily.Data, piece.Start, piece.End);
         long bytes = 0;
-        long end = _readBytes + SampleBytesMax;
-        for (rows.SeekToFirst(); rows.Valid && _readBytes < end; rows.Next())
+        long readBytes = 0;
+        for (rows.SeekToFirst(); rows.Valid && readBytes < SampleBytesMax; rows.Next())
         {
             ReadOnlySpan<byte> stored = rows.Value;
-            _readBytes += rows.Key.Length + stored.Length;
+            readBytes += rows.Key.Length + stored.Length;
+            _costBytes += rows.Key.Length + stored.Length + RowCostBytes;
             bytes += new LiveRow(rows.Key, stored, now).Bytes;
         }
 

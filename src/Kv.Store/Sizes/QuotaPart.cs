@@ -94,7 +94,7 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
     {
         if (_count is not { } count)
         {
-            return CountUrgency.First;
+            return QuotaRules.IsReached(quota) ? CountUrgency.Release : CountUrgency.Urgent;
         }
 
         long expiredBytes = count.ExpiredBytesAt(regionTime);
@@ -115,8 +115,9 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
         }
 
         // A count that is too high would let the others' growth reach the quota too early.
-        long changedBytes = Math.Max(removedBytes, now.PutBytes - before.PutBytes);
-        return changedBytes >= share ? CountUrgency.Due : CountUrgency.Routine;
+        return now.PutBytes - before.PutBytes >= share ? CountUrgency.Urgent
+            : removedBytes >= share ? CountUrgency.Due
+            : CountUrgency.Routine;
     }
 
     /// <summary>Continues the count in progress, or begins one. True = it has a new count.</summary>

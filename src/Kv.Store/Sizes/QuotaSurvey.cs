@@ -16,8 +16,8 @@ internal sealed class QuotaSurvey(
     // Each urgency has its own time, so constant writes cannot use up what is saved for the end of a quota.
     private readonly TimeBudget _routine = new(percent: 1, savedMsMax: 20);
     private readonly TimeBudget _due = new(percent: 5, savedMsMax: 100);
-    private readonly TimeBudget _first = new(percent: 2, savedMsMax: 3_000);
-    private readonly TimeBudget _release = new(percent: 2, savedMsMax: 6_000);
+    private readonly TimeBudget _urgent = new(percent: 2, savedMsMax: 30_000);
+    private readonly TimeBudget _release = new(percent: 2, savedMsMax: 30_000);
 
     private readonly PriorityQueue<PlannedCount, (int, Instant)> _plan = new();
     private ByteString[] _prefixes = [];
@@ -100,7 +100,7 @@ internal sealed class QuotaSurvey(
     private TimeBudget[] BudgetsOf(CountUrgency urgency) => urgency switch
     {
         CountUrgency.Release => [_due, _routine, _release],
-        CountUrgency.First => [_due, _routine, _first],
+        CountUrgency.Urgent => [_due, _routine, _urgent],
         CountUrgency.Due => [_due, _routine],
         _ => [_routine],
     };

@@ -19,6 +19,7 @@ internal sealed class TrueState(OperatorWorld world, Machine[] machines)
     private readonly Dictionary<RegionId, RegionDescriptor> _regions = [];
     private readonly Dictionary<RegionId, Instant> _lastLed = [];
     private readonly Dictionary<RegionId, Instant> _lastWhole = [];
+    private readonly Dictionary<RegionId, ulong> _applied = [];
     private readonly Dictionary<(Machine, Machine), Instant> _lastCut = [];
 
     /// <summary>In their newest form.</summary>
@@ -85,8 +86,12 @@ internal sealed class TrueState(OperatorWorld world, Machine[] machines)
     private void NoteRegion(RegionHandle handle)
     {
         RegionDescriptor region = handle.Descriptor;
-        if (handle.Leader.Peer == handle.Self || !_lastLed.ContainsKey(region.Id))
+
+        // A leader that has come and gone between two looks has committed an entry.
+        ulong applied = _applied.GetValueOrDefault(region.Id);
+        if (handle.Leader.Peer == handle.Self || handle.Applied.Value > applied || !_lastLed.ContainsKey(region.Id))
         {
+            _applied[region.Id] = Math.Max(applied, handle.Applied.Value);
             _lastLed[region.Id] = world.Clock.Now;
         }
 
