@@ -16,6 +16,9 @@ public class Machine
 
     public virtual int OpenFilesMax => int.MaxValue;
 
+    /// <summary>Reads the CPU time of the calling thread, or where that is not known the monotonic clock.</summary>
+    public virtual long ThreadNanoseconds() => Nanoseconds();
+
     /// <summary>
     /// Reads a monotonic clock. Wherever a durable store runs, it also counts the machine's sleep (Lease law).
     /// </summary>

@@ -106,7 +106,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         context.Engine,
         new SizeEstimates(context.Engine, _table, context.Clock),
         new QuotaSurvey(
-            context.Engine, _table, context.Quotas, context.Clock, _regionClock, region => _raft.PostMeasured(region)),
+            context.Engine, _table, context.Quotas, context.Clock,
+            context.ThreadNanoseconds ?? (() => Instant.Now(context.Clock).Nanoseconds), _regionClock,
+            region => _raft.PostMeasured(region)),
         region => _raft.PostSized(region));
 
     private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes, ExpiryHints hints)

@@ -50,6 +50,9 @@ public sealed record StoreContext
     /// </summary>
     public bool WaitsForPlacement { get; init; }
 
+    /// <summary>Reads the CPU time of the calling thread. Null = the clock's time counts as that.</summary>
+    public Func<long>? ThreadNanoseconds { get; init; }
+
     /// <summary>Receives, from the raft loop, a traced entry that is now durable here, and when it arrived.</summary>
     public Action<Protocol.Raft.V1.EntryTrace, Instant>? OnTracedAppend { get; init; }
 

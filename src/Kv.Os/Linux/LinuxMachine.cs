@@ -8,6 +8,9 @@ internal sealed partial class LinuxMachine : Machine
     /// <summary>CLOCK_BOOTTIME of linux/time.h, which counts sleep. .NET's own clock stops in sleep.</summary>
     private const int BootTimeClock = 7;
 
+    /// <summary>CLOCK_THREAD_CPUTIME_ID of linux/time.h.</summary>
+    private const int ThreadClock = 3;
+
     /// <summary>RLIMIT_NOFILE of asm-generic/resource.h.</summary>
     private const int OpenFiles = 7;
 
@@ -20,6 +23,8 @@ internal sealed partial class LinuxMachine : Machine
     public override int OpenFilesMax => Libc.ReadLimit(OpenFiles);
 
     public override long Nanoseconds() => Libc.ReadClock(BootTimeClock);
+
+    public override long ThreadNanoseconds() => Libc.ReadClock(ThreadClock);
 
     /// <summary><see cref="DriveInfo"/> would count blocks in the size for transfers, which can be larger.</summary>
     public override (long FreeBytes, long TotalBytes) SpaceOf(string directory) =>

@@ -104,6 +104,7 @@ internal sealed class ServingStore
             TransactionLeft = client.End,
             OnReadiness = readiness.SetBehind,
             WaitsForPlacement = true,
+            ThreadNanoseconds = Os.ThisSystem.Machine.ThreadNanoseconds,
             OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
                 trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
             FreeBytes = folder.IsOnDisk ? () => options.Switch is { IsDiskFull: true } ? 0 : folder.FreeBytes() : null,

@@ -9,10 +9,10 @@ internal enum CountUrgency
     /// <summary>It has changed, but too little to reach its quota.</summary>
     Routine,
 
-    /// <summary>It has shrunk much, or has changed at a reached quota.</summary>
+    /// <summary>It has changed much, or at a reached quota.</summary>
     Due,
 
-    /// <summary>It may have reached its quota, or has no count.</summary>
+    /// <summary>It has probably grown enough to reach its quota, or has no count.</summary>
     Urgent,
 
     /// <summary>At a reached quota, it has no count, or has shrunk so much that writes may resume.</summary>

@@ -27,6 +27,12 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
     private RowCount? _counting;
     private Instant _settlesAt = Instant.Never;
     private bool _isSettled;
+    private long _writesSeen;
+
+    /// <summary>
+    /// The share of the bytes put between its last two counts by which it grew. Overwrites add nothing.
+    /// </summary>
+    private double _growth = 1;
 
     /// <summary>
     /// Of the counts until it settles, since a job that moves between regions may be in no last count.
@@ -40,6 +46,8 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
     public QuotaPart? Parent => parent;
 
     public Instant CountedAt => _count?.Began ?? Instant.Zero;
+
+    public bool IsCounting => _counting is not null;
 
     /// <summary>Null = it has not been counted.</summary>
     public Quota? Usage => _count is null ? null : new Quota
@@ -63,6 +71,14 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
     public void OnDelete() => Note(ref _writes, 1);
 
     public void OnDeleteRange() => Note(ref _rangeDeletes, 1);
+
+    /// <summary>Whether it has been written since the last call.</summary>
+    public bool TakeIsBusy()
+    {
+        long seen = _writesSeen;
+        _writesSeen = Changes.Writes;
+        return _writesSeen != seen;
+    }
 
     /// <summary>
     /// Notes whether its count has all writes from before the quota was reached. True = that is news.
@@ -115,8 +131,9 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
         }
 
         // A count that is too high would let the others' growth reach the quota too early.
-        return now.PutBytes - before.PutBytes >= share ? CountUrgency.Urgent
-            : removedBytes >= share ? CountUrgency.Due
+        long putBytes = now.PutBytes - before.PutBytes;
+        return putBytes * _growth >= share ? CountUrgency.Urgent
+            : Math.Max(putBytes, removedBytes) >= share ? CountUrgency.Due
             : CountUrgency.Routine;
     }
 
@@ -128,6 +145,11 @@ internal sealed class QuotaPart(RegionHandle region, ByteString prefix, Piece ra
         _counting = null;
         _jobBytesHighest = Math.Max(_jobBytesHighest, _isSettled ? 0 : _count?.JobBytes ?? 0);
         bool isComplete = count.Continue(engine, regionTime, isPauseDue);
+        if (isComplete && count.Changes.PutBytes - _count?.Changes.PutBytes is > 0 and long putBytes)
+        {
+            _growth = Math.Clamp((double)(count.Bytes - _count!.Bytes) / putBytes, 0, 1);
+        }
+
         (_count, _counting) = isComplete ? (count, null) : (_count, count);
         return isComplete;
     }

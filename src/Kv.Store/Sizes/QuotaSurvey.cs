@@ -8,8 +8,8 @@ using Kv.Protocol.V1;
 namespace Kv.Store.Sizes;
 
 internal sealed class QuotaSurvey(
-    IEngine engine, RegionTable regions, StoreQuotas quotas, TimeProvider clock, RegionClock regionClock,
-    Action<RegionHandle> counted)
+    IEngine engine, RegionTable regions, StoreQuotas quotas, TimeProvider clock, Func<long> threadNanoseconds,
+    RegionClock regionClock, Action<RegionHandle> counted)
 {
     private const int SliceMs = 10;
 
@@ -19,7 +19,7 @@ internal sealed class QuotaSurvey(
     private readonly TimeBudget _urgent = new(percent: 2, savedMsMax: 30_000);
     private readonly TimeBudget _release = new(percent: 2, savedMsMax: 30_000);
 
-    private readonly PriorityQueue<PlannedCount, (int, Instant)> _plan = new();
+    private readonly PriorityQueue<PlannedCount, (int, bool, bool, Instant)> _plan = new();
     private ByteString[] _prefixes = [];
 
     /// <summary>Finds what has to be counted. It is called about once a second.</summary>
@@ -66,12 +66,13 @@ internal sealed class QuotaSurvey(
                 continue;
             }
 
+            long usedBefore = threadNanoseconds();
             if (!TryContinue(next, began))
             {
                 _plan.Dequeue();
             }
 
-            budget.Spend(began, Instant.Now(clock));
+            budget.Spend(began, threadNanoseconds() - usedBefore);
             return true;
         }
 
@@ -85,9 +86,12 @@ internal sealed class QuotaSurvey(
         {
             Quota quota = byPrefix[part.Prefix];
             hasNews |= part.Settle(quota, now);
+            bool isBusy = part.TakeIsBusy();
             if (part.UrgencyFor(quota, regionClock.Now(region)) is var urgency and not CountUrgency.None)
             {
-                _plan.Enqueue(new PlannedCount(region, part, urgency), (-(int)urgency, part.CountedAt));
+                // The count of a busy region is soon outdated, by more writes or by a split.
+                _plan.Enqueue(
+                    new PlannedCount(region, part, urgency), (-(int)urgency, !part.IsCounting, isBusy, part.CountedAt));
             }
         }
 

@@ -44,7 +44,7 @@ public sealed class QuotaCountTests
         {
             if (budget.HasTime(Instant.FromMs(ms)))
             {
-                budget.Spend(Instant.FromMs(ms), Instant.FromMs(ms + 1));
+                budget.Spend(Instant.FromMs(ms), nanoseconds: 1_000_000);
                 workedMs++;
             }
         }
