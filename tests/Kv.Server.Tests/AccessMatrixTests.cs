@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -174,7 +175,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         bool Writes(string key) => Has(user, AccessRight.Write, key);
         return route.Operation switch
         {
-            "openapi" => [("", "", Has(user, AccessRight.Any))],
+            "openapi" or "cluster" => [("", "", Has(user, AccessRight.Any))],
             "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
             "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
             "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
@@ -186,6 +187,21 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 select (bounds == "" ? "all=true" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
             "multi_get" => Keys.Select(
                 key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
+            "batch" =>
+                from key in Keys
+                from op in "'get' 'put','value':'' 'delete' 'sequence'".Split(' ')
+                select ("", $"{{'calls':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
+                    op == "'get'" ? Reads(key) : Writes(key)),
+            "read" =>
+            [
+                .. Keys.Select(key => ("", $"{{'key_encoding':'hex','keys':['{Hex(key)}']}}", Reads(key))),
+                .. from at in Ranges
+                   let bounds = $"'start':'{Hex(at.A)}','start_encoding':'hex','end':'{Hex(at.B)}','end_encoding':'hex'"
+                   select ("", $"{{'ranges':[{{{bounds}}}]}}", Has(user, AccessRight.Read, at)),
+                .. from key in Keys
+                   let turn = new Routing.TransactionTurn(2, 0, 1, [new(B(key), IsShared: true)], IsReserved: false)
+                   select ("", $"{{'keys':['a'],'turn':'{turn}'}}", Reads("a") && Reads(key)),
+            ],
             "transact" =>
                 from key in Keys
                 from op in "'check','value':'' 'put','value':'' 'append','value':'' 'add' 'delete'".Split(' ')
@@ -204,7 +220,10 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             request.Content = new StringContent(body.Replace('\'', '"'));
             using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
             int[] expected = allowed ? [200, 204, 404, 409, 412] : [user is "anonymous" or "wrong" ? 401 : 403];
-            Assert.True(expected.Contains((int)response.StatusCode), $"{user} {request} {body}: {response}");
+            int status = route.Operation == "batch" && response.IsSuccessStatusCode
+                ? (int?)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["problem"]?["status"] ?? 200
+                : (int)response.StatusCode;
+            Assert.True(expected.Contains(status), $"{user} {request} {body}: {response}");
         }
 
         return cases.Count;

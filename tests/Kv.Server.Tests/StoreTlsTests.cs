@@ -107,25 +107,30 @@ public sealed class StoreTlsTests : IDisposable
         };
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } });
         http.DefaultRequestVersion = System.Net.HttpVersion.Version20;
-        using var http1 = new TcpClient();
-        await http1.ConnectAsync(server.Options.ListenClient, Token);
-        await using var stream = new SslStream(http1.GetStream());
-        await stream.AuthenticateAsClientAsync(
-            new SslClientAuthenticationOptions
-            {
-                TargetHost = "127.0.0.1",
-                CertificateChainPolicy = trust,
-                ApplicationProtocols = [SslApplicationProtocol.Http11],
-            },
-            Token);
-        await stream.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray(), Token);
-        using var response = new StreamReader(stream);
 
-        Assert.Contains("this is the client port", await response.ReadToEndAsync(Token), StringComparison.Ordinal);
+        Assert.Contains("this is the client port", await GetAsync("/", [SslApplicationProtocol.Http11]));
+        Assert.Contains("\"openapi\"", await GetAsync("/v1/openapi.json", [SslApplicationProtocol.Http11]));
+        Assert.Contains("\"openapi\"", await GetAsync("/v1/openapi.json", protocols: null));
+        Assert.Contains("https", await (await http.GetAsync($"http://{server.Options.ClientAddress}", Token))
+            .Content.ReadAsStringAsync(Token));
         RpcException call = await Assert.ThrowsAsync<RpcException>(
             async () => await channel.CallUnaryAsync(Inspect, new InspectRequest(), cancellationToken: Token));
         Assert.Contains("this is the HTTP port", call.Detail, StringComparison.Ordinal);
         Assert.Equal("ok\n", await http.GetStringAsync($"https://{server.Options.HttpAddress}/healthz", Token));
+
+        async Task<string> GetAsync(string path, List<SslApplicationProtocol>? protocols)
+        {
+            using var socket = new TcpClient();
+            await socket.ConnectAsync(server.Options.ListenClient, Token);
+            await using var stream = new SslStream(socket.GetStream());
+            await stream.AuthenticateAsClientAsync(
+                new() { TargetHost = "127.0.0.1", CertificateChainPolicy = trust, ApplicationProtocols = protocols },
+                Token);
+            string request = $"GET {path} HTTP/1.1\r\nHost: any\r\nSec-Kv-Client: a\r\nConnection: close\r\n\r\n";
+            await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(request), Token);
+            using var response = new StreamReader(stream);
+            return await response.ReadToEndAsync(Token);
+        }
     }
 
     /// <summary>Only that call can tell the lost store that it is lost.</summary>

@@ -32,6 +32,13 @@ public sealed record ScanOptions
     /// <summary>Gets the maximum number of rows per page; 0 = as many as fit.</summary>
     public int PageRowsMax { get; init; }
 
+    /// <summary>
+    /// Gets the delimiter of levels, such as "/"; empty or null = none. All keys that are equal up to their first
+    /// delimiter after <see cref="Prefix"/> give one row, whose key ends with that delimiter and whose revision is 0.
+    /// The other keys of such a level are not read. The scan has to run forwards.
+    /// </summary>
+    public KvBytes Delimiter { get; init; }
+
     /// <summary>Creates the options for all keys that begin with a prefix.</summary>
     /// <param name="prefix">The key prefix.</param>
     /// <returns>The options.</returns>

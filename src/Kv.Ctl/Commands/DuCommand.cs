@@ -17,6 +17,13 @@ internal static class DuCommand
         new("prefix", "prefix"), new("size", "bytes", IsNumber: true), new("on disk", "disk_bytes", IsNumber: true),
     ];
 
+    public static Option<byte[]?> NewSeparator()
+    {
+        Option<byte[]?> separator = CommandArguments.KeyOption("--separator", "What ends a level (default: /).");
+        separator.CustomParser = static result => CommandArguments.Parse(result, ParseSeparator);
+        return separator;
+    }
+
     public static Command Build(CommandRunner runner)
     {
         var prefix = new Argument<byte[]?>("prefix")
@@ -25,8 +32,7 @@ internal static class DuCommand
             Arity = ArgumentArity.ZeroOrOne,
             CustomParser = static result => CommandArguments.Parse(result, ByteText.Parse),
         };
-        Option<byte[]?> separator = CommandArguments.KeyOption("--separator", "What ends a level (default: /).");
-        separator.CustomParser = static result => CommandArguments.Parse(result, ParseSeparator);
+        Option<byte[]?> separator = NewSeparator();
         Option<int> limit = CommandArguments.RowLimit("prefixes", SizeSums.LevelsMax);
         var command = new Command("du", "Estimates the size below each next level of keys, the largest first.")
         {

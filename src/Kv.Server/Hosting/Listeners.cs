@@ -10,6 +10,7 @@ using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,12 +32,10 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     /// <summary>What a connection keeps of a response after its request has released the memory.</summary>
     private const int HttpResponseBufferBytes = 16 << 10;
 
-    /// <summary>A slow body keeps its share of the memory budget.</summary>
-    private static readonly MinDataRate HttpRateMin = new(bytesPerSecond: 16 << 10, TimeSpan.FromSeconds(5));
-
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
 
     private readonly List<GrpcListener> _grpc = [];
+    private readonly Http1Handover _handover = new();
     private WebApplication? _http;
 
     /// <summary>The connections with a request in progress on one port that serves data.</summary>
@@ -72,7 +71,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             loggers);
 
     public Task ListenClientAsync(
-        ServerOptions options, GrpcService[] services, CallAdmission admission, ILoggerFactory loggers) =>
+        ServerOptions options, GrpcService[] services, CallAdmission admission, HttpEndpoints endpoints,
+        ILoggerFactory loggers) =>
         ListenAsync(
             "listen.client",
             new GrpcPort
@@ -84,6 +84,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 Services = services,
                 Switch = options.Switch,
                 Meters = meters,
+                Http1 = _handover.RunAsync,
+                OtherRequests = endpoints.HandleAtClientPortAsync,
                 HasReflection = true,
                 Tls = tls?.ClientPort,
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
@@ -113,7 +115,9 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         {
             WebApplication application = BuildHttp(
                 options, share.Http + (options.HasHttpApi ? ClientConnections(options) : 0), own);
-            application.Run(endpoints.HandleAsync);
+            application.Run(http => Http1Handover.HasHandedOver(http)
+                ? endpoints.HandleAtClientPortAsync(http)
+                : endpoints.HandleAsync(http));
             try
             {
                 await application.StartAsync();
@@ -141,6 +145,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             await _http.StopAsync(patience.Token);
             await _http.DisposeAsync();
         }
+
+        await _handover.DisposeAsync();
     }
 
     private async Task ListenAsync(string key, GrpcPort port, ILoggerFactory loggers) =>
@@ -168,18 +174,15 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = 2 * HttpHeadBytesMax);
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System)]);
+        builder.Services.AddSingleton<IConnectionListenerFactory>(_handover);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = 0;
             kestrel.Limits.MaxResponseBufferSize = HttpResponseBufferBytes;
             kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize = HttpHeadBytesMax;
-            if (options.HasHttpApi)
-            {
-                kestrel.Limits.MinRequestBodyDataRate = kestrel.Limits.MinResponseDataRate = HttpRateMin;
-            }
-
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
+            kestrel.Listen(_handover.EndPoint, static listen => listen.Protocols = HttpProtocols.Http1);
             kestrel.Listen(point, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;
@@ -207,7 +210,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         }
         catch (IOException e)
         {
-            string why = e.InnerException is Microsoft.AspNetCore.Connections.AddressInUseException
+            string why = e.InnerException is AddressInUseException
                 ? "is in use by another process: stop it or choose another port"
                 : $"cannot be listened on: {e.Message}";
             throw new StartException(ExitCode.Environment, $"{key} {SettingText.Format(point)} {why}");

@@ -260,10 +260,11 @@ internal sealed class ServerProcess : IDisposable
         var router = new Router(_client, diagnostics.Requests.Gateway, TimeProvider.System, _readiness)
         {
             ClusterId = () => _door.ClusterId,
+            Site = () => _serving?.Store.Site,
         };
         var endpoints = new HttpEndpoints(
             _options, _readiness, () => _serving?.Store.Site, diagnostics, dashboard, _admissions.Http(callers),
-            new(_options, router));
+            _admissions.Client(callers), new(_options, router));
         var foundingService = new FoundingService(_entry.Founding, new(_entry.Founding, _calls, () => _serving?.Parts));
         await listeners.ListenPeerAsync(
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
@@ -279,7 +280,7 @@ internal sealed class ServerProcess : IDisposable
             Guarded(kv.Bind()), Guarded(new GatewayService(router).Bind()), Forwarded(Guarded(admin.Bind())),
             Forwarded(Guarded(access.Bind())), Guarded(health),
         ];
-        await listeners.ListenClientAsync(_options, services, _admissions.Client(callers), _loggers);
+        await listeners.ListenClientAsync(_options, services, _admissions.Client(callers), endpoints, _loggers);
 
         // Last, so that /healthz responds only when all ports are open.
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);

@@ -1,5 +1,6 @@
-// Owns the HTTP port: health, readiness, status, metrics and the API. Plaintext requests that name a foreign host are
-// rejected, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
+// Owns the HTTP port: health, readiness, status, metrics and the API, which the client port serves too. Plaintext
+// requests that name a foreign host are rejected, so that a page in a browser cannot reach the store by a name of its
+// own (DNS rebinding).
 using System.Net;
 using System.Text;
 using Kv.Protocol;
@@ -18,10 +19,24 @@ namespace Kv.Server.Http;
 
 internal sealed class HttpEndpoints(
     ServerOptions options, Readiness readiness, Func<Site?> site, StoreDiagnostics diagnostics,
-    DashboardPages dashboard, CallAdmission admission, HttpApi api)
+    DashboardPages dashboard, CallAdmission admission, CallAdmission clientAdmission, HttpApi api)
 {
     private const string Plain = "text/plain; charset=utf-8";
     private const string Pages = "/healthz /readyz /primaryz /status /metrics /dashboard/\n";
+
+    /// <summary>A browser lets no page set a header that begins with Sec-, and a plain URL has no headers.</summary>
+    private const string LibraryHeader = "Sec-Kv-Client";
+
+    private readonly PortGuide _clientPort = PortGuide.OfClientPort(options);
+
+    public async Task HandleAtClientPortAsync(HttpContext http)
+    {
+        using var call = new PortCall(clientAdmission, http);
+        bool isLibrary = !string.IsNullOrEmpty(http.Request.Headers[LibraryHeader]);
+        await (HttpApi.TargetOf(http) is not { } target ? _clientPort.RejectAsync(http)
+            : !isLibrary && NamesForeignHost(http) ? RejectHostAsync(http)
+            : api.HandleAsync(http, target, isLibrary));
+    }
 
     public async Task HandleAsync(HttpContext http)
     {
@@ -34,16 +49,14 @@ internal sealed class HttpEndpoints(
         // Load balancers probe with a name of their own, and a probe shows no data.
         bool isProbe = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz"
             && HttpApi.TargetOf(http) is null;
-        if (!http.Request.IsHttps && !isProbe && !IsOurHost(http.Request.Host.Host))
+        if (!isProbe && NamesForeignHost(http))
         {
-            return WriteAsync(http, StatusCodes.Status421MisdirectedRequest, Plain,
-                "call this KvStore port by localhost, an IP address or the host in advertise.http, or add the name "
-                    + "to the setting http.hosts\n");
+            return RejectHostAsync(http);
         }
 
         if (HttpApi.TargetOf(http) is { } target)
         {
-            return api.HandleAsync(http, target);
+            return api.HandleAsync(http, target, isLibrary: false);
         }
 
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))
@@ -85,6 +98,13 @@ internal sealed class HttpEndpoints(
             _ => WriteAsync(http, StatusCodes.Status404NotFound, Plain, $"no such page: {Pages}"),
         };
     }
+
+    private static Task RejectHostAsync(HttpContext http) => WriteAsync(
+        http, StatusCodes.Status421MisdirectedRequest, Plain,
+        "call this KvStore port by localhost, an IP address or the host in advertise.http, or add the name to the "
+            + "setting http.hosts\n");
+
+    private bool NamesForeignHost(HttpContext http) => !http.Request.IsHttps && !IsOurHost(http.Request.Host.Host);
 
     private bool IsOurHost(string host) =>
         host.Length == 0

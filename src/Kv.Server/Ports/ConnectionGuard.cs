@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Server.Ports;
 
 /// <summary>
-/// Stands before TLS and HTTP/2 on a port: closes connections whose client does not begin to speak in time, so that
-/// silence costs the port nothing.
+/// Stands before TLS and HTTP/2 on a port: chooses the protocol by the first bytes, and closes connections whose client
+/// does not begin to speak in time, so that silence costs the port nothing.
 /// </summary>
 internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
 {
@@ -31,39 +31,33 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
         0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xc,
     ];
 
+    private static readonly byte[] Http1UseTlsAnswer = Http1Answer("This port speaks TLS: call it with https.");
+
     private readonly bool _isTls = port.Tls is not null;
     private readonly ReadOnlyMemory<byte> _framedPreface = Rpc.Framing.PrefaceOf(port.FramedPath);
     private readonly byte[] _http1Answer = Http1Answer(port.Guide?.Text ?? "This port speaks gRPC over HTTP/2.");
 
-    public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
+    private enum Opening
     {
-        if (await SpeaksInTimeAsync(connection).ConfigureAwait(false))
-        {
-            await next(connection).ConfigureAwait(false);
-        }
+        Other,
+
+        /// <summary>TLS where that is due, and else HTTP/2 or a framed stream.</summary>
+        Expected,
+        Http1,
     }
 
-    /// <summary>Stands behind TLS, and responds to a caller whose handshake has offered only HTTP/1.1.</summary>
-    public async Task RejectHttp1Async(ConnectionContext connection, ConnectionDelegate next)
+    public Task RunAsync(ConnectionContext connection, ConnectionDelegate next) =>
+        RunAsync(connection, next, expectsTls: _isTls);
+
+    /// <summary>
+    /// A caller that has not agreed on HTTP/2 in its handshake shows its protocol by its first bytes.
+    /// </summary>
+    public Task RunBehindTlsAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         ReadOnlyMemory<byte> agreed = connection.Features.Get<ITlsApplicationProtocolFeature>()!.ApplicationProtocol;
-        if (!agreed.Span.SequenceEqual(SslApplicationProtocol.Http11.Protocol.Span))
-        {
-            await next(connection).ConfigureAwait(false);
-            return;
-        }
-
-        using CancellationTokenSource source = NewTimeout(connection, port.FirstBytesTimeout);
-        try
-        {
-            // A client discards a connection that responds before the request.
-            await LookAsync(connection.Transport.Input, source.Token).ConfigureAwait(false);
-            await AnswerAsync(connection, _http1Answer, source).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            // The other side is silent or gone.
-        }
+        return agreed.Span.SequenceEqual(SslApplicationProtocol.Http2.Protocol.Span)
+            ? next(connection)
+            : RunAsync(connection, next, expectsTls: false);
     }
 
     /// <summary>It is also cancelled when the connection or its port closes.</summary>
@@ -88,23 +82,36 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
         $"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: {text.Length + 1}\r\n"
             + $"Connection: close\r\n\r\n{text}\n");
 
-    private async ValueTask<bool> SpeaksInTimeAsync(ConnectionContext connection)
+    private async Task RunAsync(ConnectionContext connection, ConnectionDelegate next, bool expectsTls)
+    {
+        if (await ChooseAsync(connection, next, expectsTls).ConfigureAwait(false) is { } serve)
+        {
+            await serve(connection).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Null = the connection was rejected.</summary>
+    private async ValueTask<ConnectionDelegate?> ChooseAsync(
+        ConnectionContext connection, ConnectionDelegate next, bool expectsTls)
     {
         using CancellationTokenSource source = NewTimeout(connection, port.FirstBytesTimeout);
         string reason = "idle for too long";
         try
         {
-            PipeReader input = connection.Transport.Input;
-            (bool isGood, bool isHttp1) = await LookAsync(input, source.Token).ConfigureAwait(false);
-            if (isGood)
+            Opening opening = await LookAsync(connection.Transport.Input, expectsTls, source.Token)
+                .ConfigureAwait(false);
+            if (opening == Opening.Expected || (opening == Opening.Http1 && !expectsTls && port.Http1 is not null))
             {
-                return true;
+                return opening == Opening.Expected ? next : port.Http1;
             }
 
-            reason = _isTls ? "not TLS" : "not HTTP/2";
-            if (_isTls || isHttp1)
+            reason = expectsTls ? "not TLS" : "not HTTP/2";
+            byte[]? answer = opening == Opening.Http1 ? (expectsTls ? Http1UseTlsAnswer : _http1Answer)
+                : expectsTls ? UseTlsAnswer
+                : null;
+            if (answer is not null)
             {
-                await AnswerAsync(connection, _isTls ? UseTlsAnswer : _http1Answer, source).ConfigureAwait(false);
+                await AnswerAsync(connection, answer, source).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
@@ -113,7 +120,7 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
         }
 
         PortLog.ConnectionRefused(logger, connection.RemoteEndPoint?.ToString(), reason);
-        return false;
+        return null;
     }
 
     /// <summary>
@@ -132,23 +139,20 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
     }
 
     /// <summary>Looks at the first bytes without taking them: what follows reads them again.</summary>
-    private async ValueTask<(bool IsGood, bool IsHttp1)> LookAsync(
-        PipeReader input, CancellationToken cancellationToken)
+    private async ValueTask<Opening> LookAsync(PipeReader input, bool expectsTls, CancellationToken cancellationToken)
     {
         while (true)
         {
             ReadResult result = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
-            ReadOnlySequence<byte> first = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, Preface.Length));
-            int length = (int)first.Length;
-            bool isSoFarGood = _isTls
-                ? length == 0 || first.FirstSpan[0] == Handshake
-                : Preface.StartsWith(first.ToArray()) || _framedPreface.Span.StartsWith(first.ToArray());
-            bool isEnough = length >= (_isTls ? 1 : Preface.Length);
-            if (!isSoFarGood || isEnough || result.IsCompleted)
+            byte[] first = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, Preface.Length)).ToArray();
+            bool isPreface = Preface.StartsWith(first) || _framedPreface.Span.StartsWith(first);
+            if (!isPreface || first.Length == Preface.Length || result.IsCompleted)
             {
-                bool isHttp1 = length > 0 && char.IsAsciiLetterUpper((char)first.FirstSpan[0]);
                 input.AdvanceTo(result.Buffer.Start);
-                return (isSoFarGood && isEnough, isHttp1);
+                bool isExpected = expectsTls ? first is [Handshake, ..] : isPreface && first.Length == Preface.Length;
+                return isExpected ? Opening.Expected
+                    : !isPreface && char.IsAsciiLetterUpper((char)first[0]) ? Opening.Http1
+                    : Opening.Other;
             }
 
             input.AdvanceTo(result.Buffer.Start, result.Buffer.End);

@@ -102,7 +102,8 @@ internal sealed class GrpcListener : IAsyncDisposable
         RequestDelegate answer = calls.AnswerAsync;
         var admission = new GrpcAdmission(
             port.Admission, services.Select(static service => service.Descriptor), port.ReceiveMessageBytesMax);
-        return http => port.Guide is { } guide && guide.IsMisdirected(http.Request) ? guide.RejectAsync(http)
+        return http => port.OtherRequests is { } other && !PortGuide.IsGrpc(http.Request) ? other(http)
+            : port.Guide is { } guide && guide.IsMisdirected(http.Request) ? guide.RejectAsync(http)
             : port.Tls?.WhyNotCaller?.Invoke(http.Connection.ClientCertificate!) is { } whyNot
                 ? RejectCallerAsync(http, whyNot, log)
             : admission.RunAsync(http, answer);
@@ -179,9 +180,9 @@ internal sealed class GrpcListener : IAsyncDisposable
         listen.Use(next => connection => guard.RunAsync(connection, next));
         if (port.Tls is { } tls)
         {
-            // HTTP/1.1 is offered only so that its callers can be told the right port.
+            // A caller that offers both gets HTTP/2, since a proxy for gRPC may do so.
             tls.Apply(listen, log, port.Guide is null ? [Http2] : [Http2, Http11]);
-            listen.Use(next => connection => guard.RejectHttp1Async(connection, next));
+            listen.Use(next => connection => guard.RunBehindTlsAsync(connection, next));
         }
 
         listen.Use(next => connection => framed().RunAsync(connection, next));

@@ -4,6 +4,8 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Kv.Server.Admission;
 using Kv.Server.Hosting;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Ports;
 
@@ -24,6 +26,12 @@ internal sealed record GrpcPort
 
     /// <summary>Rejects the requests that belong to the store's other ports; null = there are none.</summary>
     public PortGuide? Guide { get; init; }
+
+    /// <summary>Serves the connections that speak HTTP/1.1; null = they are rejected.</summary>
+    public ConnectionDelegate? Http1 { get; init; }
+
+    /// <summary>Serves the HTTP/2 requests that are not gRPC; null = they are rejected.</summary>
+    public RequestDelegate? OtherRequests { get; init; }
 
     /// <summary>Whether clients may ask which services there are and what their messages look like.</summary>
     public bool HasReflection { get; init; }

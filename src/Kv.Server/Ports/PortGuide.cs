@@ -46,7 +46,7 @@ internal sealed class PortGuide
         return http.Response.WriteAsync(Text + "\n", http.RequestAborted);
     }
 
-    private static bool IsGrpc(HttpRequest request) =>
+    public static bool IsGrpc(HttpRequest request) =>
         request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
 
     private static string PortOf(string address) => address[(address.LastIndexOf(':') + 1)..];

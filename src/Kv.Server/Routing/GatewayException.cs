@@ -27,6 +27,7 @@ internal enum Failure
     InDoubt,
     DiskFull,
     Unsupported,
+    Conflict,
 }
 
 /// <summary>
@@ -51,6 +52,14 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
     /// </summary>
     public bool IsNotPrimary => Error?.InvalidRequest?.NotPrimary == true;
 
+    /// <summary>Where the same request may succeed. One that is in doubt needs an idempotency key for that.</summary>
+    public string Retry => kind switch
+    {
+        Failure.Limited => "here",
+        Failure.Unavailable or Failure.InDoubt or Failure.TooSlow => "elsewhere",
+        _ => IsNotPrimary ? "elsewhere" : "never",
+    };
+
     /// <summary>What it was classified from, if that was a store's error.</summary>
     private RegionError? Error { get; init; }
 
@@ -69,6 +78,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         Failure.WrongMethod => (StatusCode.Unimplemented, 405),
         Failure.TooSlow => (StatusCode.DeadlineExceeded, 408),
         Failure.WrongValue or Failure.Locked => (StatusCode.FailedPrecondition, 409),
+        Failure.Conflict => (StatusCode.Aborted, 409),
         Failure.ConditionFailed => (StatusCode.FailedPrecondition, 412),
         Failure.TooLarge => (StatusCode.InvalidArgument, 413),
         Failure.FirstSent => (StatusCode.OutOfRange, 422),

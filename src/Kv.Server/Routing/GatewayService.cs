@@ -2,6 +2,7 @@ using Grpc.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
 using Kv.Server.Ports;
+using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Routing;
 
@@ -38,11 +39,32 @@ internal sealed class GatewayService(Router router) : Gateway.GatewayBase
         router.WatchAsync(request, responseStream, context);
 
     public override Task Multiplex(
-        MultiplexRequest request, IServerStreamWriter<MultiplexResponse> responseStream, ServerCallContext context) =>
-        new MultiplexedCalls(router, (StreamContext)context, responseStream).RunAsync(request.Calls);
+        MultiplexRequest request, IServerStreamWriter<MultiplexResponse> responseStream, ServerCallContext context)
+    {
+        HttpContext http = ((StreamContext)context).Http;
+        var calls = new MultiplexedCalls(
+            router, http, "grpc", router.TimeoutMsOf(context, http), context.CancellationToken);
+        return calls.RunAsync(request.Calls, ready => responseStream.WriteAsync(
+            new MultiplexResponse { Results = { ready.Select(ToMessage) } }, context.CancellationToken));
+    }
 
     public static GatewayException RoutingRejection() => GatewayException.Invalid(
         "context and identity are for kv.v1.Kv; here the header idempotency-key makes a retry safe");
+
+    private static MultiplexedResult ToMessage(CallResult result) => result switch
+    {
+        { Failure: { } failure } => new()
+        {
+            Index = (uint)result.Index,
+            Failure = new CallFailure
+            {
+                Message = StatusText.Cut(failure.Message),
+                Trailers = { failure.ToRpc().Trailers.ToDictionary(static one => one.Key, static one => one.Value) },
+            },
+        },
+        { Response.Get: not null } => new() { Index = (uint)result.Index, Get = UnaryMessages.ToGet(result.Response) },
+        _ => new() { Index = (uint)result.Index, Write = UnaryMessages.ToWrite(result.Response!) },
+    };
 
     private async Task<WriteResponse> WriteAsync(
         string operation, object? routing, ServerCallContext context, IList<Mutation> mutations) =>

@@ -125,12 +125,13 @@ internal sealed class RoutedCall(
         router.Client.Turns.TakeAsync(key, long.MaxValue, patience);
 
     /// <summary>Removes what the call has written for itself, also when its caller has gone.</summary>
-    public async Task CleanUpAsync(Mutation delete)
-    {
-        var write = new RelayOperation(new Request { Write = new() { Mutations = { delete } } });
-        await router.Client.RunAsync(write, CancellationToken.None).AsTask()
+    public Task CleanUpAsync(Mutation delete) =>
+        CleanUpAsync(new RelayOperation(new Request { Write = new() { Mutations = { delete } } }));
+
+    /// <summary>What it fails to remove expires.</summary>
+    public async Task CleanUpAsync(RegionOperation removal) =>
+        await router.Client.RunAsync(removal, CancellationToken.None).AsTask()
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
 
     public async Task WatchAsync(
         WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)

@@ -58,6 +58,8 @@ internal static class RoutedReads
                 End = end,
                 Reverse = asked.Reverse,
                 KeysOnly = asked.KeysOnly,
+                Delimiter = asked.Delimiter.Memory,
+                PrefixBytes = asked.PrefixBytes,
                 Mode = asked.Mode == ReadMode.ReadIndex ? KvReadMode.ReadIndex : KvReadMode.Lease,
                 Limit = (uint)rows,
                 BytesMax = (uint)bytes,

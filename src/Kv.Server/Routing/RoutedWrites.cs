@@ -44,13 +44,22 @@ internal static class RoutedWrites
     /// <param name="call">Of the transaction.</param>
     /// <param name="mutations">In any regions.</param>
     /// <param name="takesKey">Whether the call's idempotency key counts.</param>
+    /// <param name="turn">How it waits for contended keys.</param>
+    /// <param name="expiringRows">Rows of its ranges that are known to have a TTL.</param>
     public static async ValueTask<(TransactResponse Response, Exception? WrongValue)> CommitAsync(
-        this RoutedCall call, IList<Mutation> mutations, bool takesKey)
+        this RoutedCall call, IList<Mutation> mutations, bool takesKey, CommitTurn turn = default,
+        IEnumerable<ByteString>? expiringRows = null)
     {
         var request = new Request { Step = new TransactionStep { Kind = StepKind.Decide, Mutations = { mutations } } };
         await call.AdmitAsync(request);
         TransactionId? once = takesKey ? call.OnceOf(request) : null;
-        var commit = new CommitOperation(request.Step.Mutations) { Once = once, TimeoutMs = call.LeftMs };
+        var commit = new CommitOperation(request.Step.Mutations)
+        {
+            Once = once,
+            Turn = turn,
+            ExpiringRows = expiringRows ?? [],
+            TimeoutMs = call.LeftMs,
+        };
         try
         {
             await call.RunAsync(commit);

@@ -19,6 +19,9 @@ internal sealed record Router(StoreClient Client, GatewayMetrics Metrics, TimePr
     /// <summary>Of this store; 0 = it belongs to none yet.</summary>
     public Func<ulong> ClusterId { get; init; } = static () => 0;
 
+    /// <summary>As this store's replicas know it; null = it has none with keys.</summary>
+    public Func<Site?> Site { get; init; } = static () => null;
+
     /// <summary>Runs a gRPC call as a routed call.</summary>
     /// <exception cref="GatewayException">It has failed.</exception>
     public async Task<T> RunAsync<T>(string operation, ServerCallContext context, Func<RoutedCall, ValueTask<T>> run)
@@ -63,7 +66,19 @@ internal sealed record Router(StoreClient Client, GatewayMetrics Metrics, TimePr
         ServerCallContext context) =>
         RunAsync("watch", context, async call =>
         {
-            await call.WatchAsync(request, responses.WriteAsync, context.CancellationToken);
+            // Until the first batch, silence tells the caller to try another store.
+            WatchResponse? beat = null;
+            using var heartbeats = new Heartbeats(Heartbeats.IntervalOf(request.HeartbeatMs), Clock);
+            await heartbeats.RunAsync(
+                until => call.WatchAsync(request, SendAsync, until),
+                () => beat is null ? Task.CompletedTask : responses.WriteAsync(beat, context.CancellationToken),
+                context.CancellationToken);
             return true;
+
+            Task SendAsync(WatchResponse batch, CancellationToken until) => heartbeats.WriteAsync(() =>
+            {
+                beat = new WatchResponse { Cursor = batch.Cursor, IsCurrent = batch.IsCurrent, IsHeartbeat = true };
+                return responses.WriteAsync(batch, until);
+            });
         });
 }

@@ -414,9 +414,10 @@ internal sealed class ReadLoop : Pump
                 passed = ending == Ending.Dead ? row.Key : null;
             }
 
+            ReadOnlySpan<byte> level = passed is null ? ScanLevels.Of(row.Key.Span, scan) : default;
             if (passed is null)
             {
-                value = scan.KeysOnly ? default : value;
+                value = scan.KeysOnly || !level.IsEmpty ? default : value;
                 bytes += rows.Key.Length + value.Length;
                 if (!read.TryFitPage(bytes, page.Rows.Count, bytesMax, rowsMax))
                 {
@@ -431,7 +432,7 @@ internal sealed class ReadLoop : Pump
                 deadCount++;
             }
 
-            Move(rows, scan.Reverse);
+            Move(rows, scan.Reverse, level);
         }
 
         SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
@@ -458,9 +459,14 @@ internal sealed class ReadLoop : Pump
         }
     }
 
-    private static void Move(IEngineIterator rows, bool reverse)
+    /// <summary>To the next row, or past all rows of a level.</summary>
+    private static void Move(IEngineIterator rows, bool reverse, ReadOnlySpan<byte> level)
     {
-        if (reverse)
+        if (!level.IsEmpty)
+        {
+            rows.Seek(KeyOrder.PrefixEnd(KeySpace.ToInternal(level)));
+        }
+        else if (reverse)
         {
             rows.Prev();
         }

@@ -100,6 +100,14 @@ internal static class CallLoads
         yield return Large(new Load("GET /v1/scan", "stored values", null) { Suffix = "?prefix=large/" });
         yield return Large(
             new Load("POST /v1/multi-get", "most keys", (_, _) => JsonSerializer.SerializeToUtf8Bytes(new { keys })));
+        yield return Large(
+            new Load("POST /v1/read", "most keys", (_, _) => JsonSerializer.SerializeToUtf8Bytes(new { keys })));
+        byte[] range = """{"ranges":[{"prefix":"large/","limit":3}]}"""u8.ToArray();
+        yield return Large(new Load("POST /v1/read", "stored values", (_, _) => range));
+        byte[] batch = JsonSerializer.SerializeToUtf8Bytes(
+            new { calls = Enumerable.Repeat(new { op = "get", key = "large/00" }, 64) });
+        yield return Large(new Load("POST /v1/batch", "stored values", (_, _) => batch)) with { Callers = 32 };
+        yield return new Load("GET /v1/cluster", "most callers", null) { Callers = 700 };
         yield return Large(new Load("GET /v1/watch", "stored values", null) { Suffix = "?prefix=large/" });
         yield return new Load("POST /v1/locks/", "stored value", null) { Suffix = "large/00?wait_ms=500" };
         yield return new Load("POST /v1/locks/", "most waiters", null) { Suffix = "lock?wait_ms=1000", Callers = 700 };

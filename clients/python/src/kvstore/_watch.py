@@ -61,7 +61,10 @@ class Watch:
             was_following = self._is_following
             outcome = await self._read()
             if isinstance(outcome, bytes):
-                return self._accept(pb.WatchResponse.FromString(outcome))
+                response = pb.WatchResponse.FromString(outcome)
+                if response.is_heartbeat:
+                    continue
+                return self._accept(response)
             self._end_stream()
             is_over = outcome is NO_RESPONSE and self._has_response and time.monotonic() >= self._ends
             if is_over or self._has_ended():

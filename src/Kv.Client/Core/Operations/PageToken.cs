@@ -33,7 +33,13 @@ internal static class PageToken
                 "continuationToken", "continuationToken: not a token of a scan in this direction");
         }
 
-        KvRange rest = options.Reverse ? new KvRange(default, key) : new KvRange((byte[])[.. key, 0], default);
+        bool isLevel = !ScanLevels.Of(key, options.Prefix.Span.Length, options.Delimiter.Span).IsEmpty;
+        if ((isLevel ? KeyOrder.PrefixEnd(key) : [.. key, 0]) is not { } next)
+        {
+            return null;
+        }
+
+        KvRange rest = options.Reverse ? new KvRange(default, key) : new KvRange(next, default);
         return new KvRange(options.Start, options.End).And(rest) is { } range
             ? options with { Start = range.Start, End = range.End }
             : null;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -52,6 +53,12 @@ internal sealed class ScanPageOperation : RegionOperation
     /// <summary>Where the range leaves the region of the page, in scan order. Valid once completed.</summary>
     internal ByteString RegionBound => Reverse ? _pageStart : _pageEnd;
 
+    /// <summary>See <see cref="ScanOptions.Delimiter"/>.</summary>
+    internal ReadOnlyMemory<byte> Delimiter { get; init; }
+
+    /// <summary>The length of the prefix, after which the delimiter counts.</summary>
+    internal uint PrefixBytes { get; init; }
+
     /// <summary>Asks for <see cref="PageBounds"/> instead of rows.</summary>
     internal bool PlansPages { get; init; }
 
@@ -65,7 +72,11 @@ internal sealed class ScanPageOperation : RegionOperation
 
     internal override SiteChange AfterSiteChange => SiteChange.Moves;
 
-    internal override KvInvalidRequestException? Check(Limits limits) => RequestChecks.Range(Start, End, limits);
+    internal override KvInvalidRequestException? Check(Limits limits) =>
+        Delimiter.Length > KeyBytesCeiling || (Reverse && !Delimiter.IsEmpty)
+            ? new KvInvalidRequestException(
+                "delimiter", $"delimiter: it needs a forward scan, and has at most {KeyBytesCeiling} bytes")
+            : RequestChecks.Range(Start, End, limits);
 
     internal override void Begin(ClientPump pump)
     {
@@ -102,6 +113,8 @@ internal sealed class ScanPageOperation : RegionOperation
         BytesMax = BytesMax,
         KeysOnly = KeysOnly,
         PlansPages = PlansPages,
+        Delimiter = UnsafeByteOperations.UnsafeWrap(Delimiter),
+        PrefixBytes = Delimiter.IsEmpty ? 0 : PrefixBytes,
         Mode = ReadModes.ToMessage(Mode),
     };
 
@@ -125,6 +138,11 @@ internal sealed class ScanPageOperation : RegionOperation
         PageBounds = page.PageBounds;
         Finished = !more && bound.Span.SequenceEqual(Reverse ? Start.Span : End.Span);
         MoveTo(more ? page.NextKey.Memory : bound.Memory);
+        if (!Delimiter.IsEmpty)
+        {
+            FoldLevels();
+        }
+
         pump.Finish(this, error: null);
         return true;
     }
@@ -160,6 +178,21 @@ internal sealed class ScanPageOperation : RegionOperation
         }
 
         return key;
+    }
+
+    /// <summary>A level may go on in the next page or region, so the rest of the range begins after it.</summary>
+    private void FoldLevels()
+    {
+        Rows = [.. Rows.Select(Fold).DistinctBy(static row => row.Key)];
+        if (!Finished && Rows is [.., { Revision: 0 } level] && Start.Span.StartsWith(level.Key.Span))
+        {
+            Start = KeyOrder.PrefixEnd(level.Key.Span);
+            Finished = Start.IsEmpty || (!End.IsEmpty && Start.Span.SequenceCompareTo(End.Span) >= 0);
+        }
+
+        KeyValue Fold(KeyValue row) => ScanLevels.Of(row.Key.Span, PrefixBytes, Delimiter.Span) is [_, ..] level
+            ? new KeyValue { Key = ByteString.CopyFrom(level) }
+            : row;
     }
 
     private void MoveTo(ReadOnlyMemory<byte> key)

@@ -23,6 +23,8 @@ internal static class ScanPages
                 Limit = PageLimit(left, options.PageRowsMax),
                 KeysOnly = options.KeysOnly,
                 Mode = options.Mode,
+                Delimiter = options.Delimiter.Memory,
+                PrefixBytes = (uint)options.Prefix.Span.Length,
             };
             await client.RunAsync(page, cancellationToken).ConfigureAwait(false);
             foreach (KeyValue row in page.Rows)

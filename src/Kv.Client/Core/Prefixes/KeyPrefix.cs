@@ -6,7 +6,7 @@ namespace Kv.Client.Core;
 /// <summary>Maps the keys of a caller to stored keys and back. The default maps each key to itself.</summary>
 internal readonly struct KeyPrefix(ReadOnlyMemory<byte> bytes)
 {
-    private ReadOnlyMemory<byte> Bytes => bytes;
+    public ReadOnlyMemory<byte> Bytes => bytes;
 
     /// <summary>The whole prefix of a client; null for an implementation that may map keys in its own way.</summary>
     public static KeyPrefix? Of(IKvClient client) => client switch

@@ -116,10 +116,11 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     {
         options ??= new ScanOptions();
         KvRange range = prefix.Add(new KvRange(options.Start, options.End));
+
+        // A delimiter counts only after the whole prefix.
+        byte[] whole = [.. prefix.Bytes.Span, .. options.Prefix.Span];
         return Inner
-            .ScanAsync(
-                options with { Start = range.Start, End = range.End, Prefix = prefix.Add(options.Prefix.Memory) },
-                cancellationToken)
+            .ScanAsync(options with { Start = range.Start, End = range.End, Prefix = whole }, cancellationToken)
             .MapAsync(row => row with { Key = prefix.Remove(row.Key) }, CancellationToken.None);
     }
 

@@ -29,6 +29,11 @@ internal sealed class KeyRanges
         return new KeyInterval(first, end.IsEmpty ? AfterLastKey : ByteString.CopyFrom(end));
     }
 
+    /// <summary>
+    /// The end as a caller would give it: empty for the one that <see cref="Close"/> has made of that.
+    /// </summary>
+    public static ByteString OpenEnd(ByteString end) => end == AfterLastKey ? ByteString.Empty : end;
+
     public bool Contains(ByteString key)
     {
         int place = _ranges.BinarySearch(new KeyInterval(key, key), ByStart);

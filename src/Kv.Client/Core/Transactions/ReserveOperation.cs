@@ -23,8 +23,8 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
     /// <summary>How long the transaction has run before.</summary>
     public long WaitedMs { get; init; }
 
-    /// <summary>An update reads its key by itself.</summary>
-    public bool IsForUpdate { get; init; }
+    /// <summary>Whether its caller reads the keys by itself, as an update does.</summary>
+    public bool OmitsValues { get; init; }
 
     internal override bool IsUrgent => action == ReservationAction.Release;
 
@@ -69,7 +69,7 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
 
     internal override void Fill(RegionCall call, Request request)
     {
-        request.MultiGet = new MultiGetRequest { ExistsOnly = IsForUpdate || action == ReservationAction.Release };
+        request.MultiGet = new MultiGetRequest { ExistsOnly = OmitsValues || action == ReservationAction.Release };
         request.Wait.Reservation = id;
         request.Wait.Action = action;
         for (int i = 0; i < call.MutationCount; i++)
@@ -117,7 +117,9 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
 
     internal override Exception DescribeEnd(string what, Exception? cause)
     {
-        string keys = IsForUpdate ? $"key {KeyText.Of(_keys[0].Key.Span)}" : $"{_keys.Count} keys of a transaction";
+        string keys = OmitsValues && _keys.Count == 1
+            ? $"key {KeyText.Of(_keys[0].Key.Span)}"
+            : $"{_keys.Count} keys of a transaction";
         return DescribeEnd($"the wait for {keys} {what}; nothing was written", cause, _call!);
     }
 

@@ -34,7 +34,7 @@ internal sealed class ScannedRanges(IEnumerable<ByteString> present)
     }
 
     /// <summary>Throws if the transaction would exceed a limit with this scan, which then does not count.</summary>
-    public void Count(TransactionScan scan)
+    public void Count(IScanResult scan)
     {
         List<KeyValue> added = scan.Stored.FindAll(row => !Protected.Contains(row.Key));
         long bytes = _bytes + added.Sum(static row => (long)row.Key.Length + row.Value.Length);
@@ -48,7 +48,7 @@ internal sealed class ScannedRanges(IEnumerable<ByteString> present)
 
     /// <summary>Takes a scan whose rows were noted. Returns the keys that an earlier read has found and it has not.
     /// </summary>
-    public IEnumerable<ByteString> Add(TransactionScan scan)
+    public IEnumerable<ByteString> Add(IScanResult scan)
     {
         KeyInterval range = scan.Protected;
         PageCount += scan.PageCount;

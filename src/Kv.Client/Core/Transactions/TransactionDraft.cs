@@ -25,6 +25,12 @@ internal sealed class TransactionDraft
     /// <summary>Whether it writes, and would have to run again if a value that it has read changed.</summary>
     internal bool DependsOnReads => _writes.Count > 0 && (_reads.Count > _required.Count || _scanned is not null);
 
+    /// <summary>Whether two reads disagree, so that it cannot commit.</summary>
+    internal bool IsContradicted => _contradicted.Count > 0;
+
+    /// <summary>Rows of its ranges that are known to have a TTL.</summary>
+    internal IEnumerable<ByteString> ExpiringRows => _scanned is null ? [] : _scanned.ExpiringRows.Union(_required);
+
     /// <summary>The reads that no range stands for.</summary>
     private IEnumerable<KeyValuePair<ByteString, ulong>> Unscanned =>
         _scanned is null ? _reads : _reads.Where(read => !_scanned.Protected.Contains(read.Key));
@@ -71,7 +77,7 @@ internal sealed class TransactionDraft
     /// <summary>A scan that shows the writes so far. It counts from <see cref="NoteScan"/> on.</summary>
     internal TransactionScan BeginScan(ScanShape shape) => new(shape, _writes);
 
-    internal void NoteScan(TransactionScan scan)
+    internal void NoteScan(IScanResult scan)
     {
         if (scan.PageCount == 0)
         {
@@ -85,6 +91,11 @@ internal sealed class TransactionDraft
         scan.Stored.ForEach(row => NoteRead(row.Key.Span, row.Revision));
         _contradicted.UnionWith(scanned.Add(scan));
     }
+
+    /// <summary>The revision that its reads have found, 0 = absent; null = they say nothing of the key.</summary>
+    internal ulong? RevisionRead(ByteString key) => _reads.TryGetValue(key, out ulong revision) ? revision
+        : _scanned?.Protected.Contains(key) == true ? 0
+        : null;
 
     /// <summary>Leaves what was read, to be validated: the function has thrown, so nothing is written.</summary>
     internal void DropWrites()
@@ -190,7 +201,11 @@ internal sealed class TransactionDraft
             Completed = completed,
         };
 
-    private CommitOperation NewCommit(CommitTurn turn, int timeoutMs, Action<ClientOperation>? completed)
+    private CommitOperation NewCommit(CommitTurn turn, int timeoutMs, Action<ClientOperation>? completed) =>
+        new(ToMutations()) { Turn = turn, ExpiringRows = ExpiringRows, TimeoutMs = timeoutMs, Completed = completed };
+
+    /// <summary>A check for each read, and then the writes.</summary>
+    internal List<Mutation> ToMutations()
     {
         var mutations = new List<Mutation>(_reads.Count + _writes.Count);
         foreach ((ByteString key, ulong revision) in _reads)
@@ -209,12 +224,6 @@ internal sealed class TransactionDraft
         }
 
         mutations.AddRange(_writes);
-        return new CommitOperation(mutations)
-        {
-            Turn = turn,
-            ExpiringRows = _scanned is null ? [] : _scanned.ExpiringRows.Union(_required),
-            TimeoutMs = timeoutMs,
-            Completed = completed,
-        };
+        return mutations;
     }
 }

@@ -14,10 +14,10 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 {
     private const int SettleMsMax = 500;
     private const int SettleLookMs = 5;
-    private const int ReleaseMsMax = 250;
+    public const int ReleaseMsMax = 250;
 
     /// <summary>Later runs take range intents at once: see <see cref="CommitTurn.NeedsIntents"/>.</summary>
-    private const int OneRoundRunsMax = 2;
+    public const int OneRoundRunsMax = 2;
 
     private readonly CallerContext _caller = new(client);
     private readonly Instant _begun = Instant.Now(client.Options.Clock);

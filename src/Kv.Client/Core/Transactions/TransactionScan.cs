@@ -8,7 +8,7 @@ using Kv.Protocol.Watching;
 
 namespace Kv.Client.Core;
 
-internal sealed class TransactionScan
+internal sealed class TransactionScan : IScanResult
 {
     private readonly ScanShape _shape;
     private readonly Queue<IGrouping<ByteString, Mutation>> _written;

@@ -92,6 +92,6 @@ internal sealed class UpdateTurn(KvClient client, ByteString key, CancellationTo
         new([new ReservedKey(key, IsShared: false)], _reservation, action)
         {
             TimeoutMs = timeoutMs,
-            IsForUpdate = true,
+            OmitsValues = true,
         };
 }

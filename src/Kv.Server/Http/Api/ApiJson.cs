@@ -65,6 +65,8 @@ internal static class ApiJson
         json.WriteNumber("status", failure.Status.Http);
         json.WriteString("kind", RequestNames.Of(failure.Kind));
         json.WriteString("detail", failure.Message);
+        json.WriteString("retry", failure.Retry);
+        json.WriteBoolean("in_doubt", failure.Kind == Failure.InDoubt);
     };
 
     public static void WriteBytes(this Utf8JsonWriter json, string name, ByteString bytes)
@@ -99,19 +101,41 @@ internal static class ApiJson
         json.WriteEndArray();
     }
 
+    public static void WriteTexts(this Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (string text in texts)
+        {
+            json.WriteStringValue(text);
+        }
+
+        json.WriteEndArray();
+    }
+
     public static void WriteRows(this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly) =>
         json.WriteObjects("rows", rows, row =>
         {
             json.WriteBytes("key", row.Key);
-            if (!keysOnly)
-            {
-                json.WriteBytes("value", row.Value);
-            }
 
-            json.WriteRevision(row.Revision);
-            if (row.TtlMs > 0)
+            // Only a level below a delimiter has no revision.
+            if (row.Revision > 0)
             {
-                json.WriteNumber("ttl_ms", row.TtlMs);
+                json.WriteState(keysOnly ? null : row.Value, row.Revision, row.TtlMs);
             }
         });
+
+    /// <summary>The fields of a key that exists.</summary>
+    public static void WriteState(this Utf8JsonWriter json, ByteString? value, ulong revision, ulong ttlMs)
+    {
+        if (value is not null)
+        {
+            json.WriteBytes("value", value);
+        }
+
+        json.WriteRevision(revision);
+        if (ttlMs > 0)
+        {
+            json.WriteNumber("ttl_ms", ttlMs);
+        }
+    }
 }

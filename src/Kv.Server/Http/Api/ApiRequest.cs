@@ -16,7 +16,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http.Api;
 
-internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limits limits)
+internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Router router, Limits limits)
 {
     /// <summary>The largest transaction fits in base64.</summary>
     private const int JsonBytesMax = 8 << 20;
@@ -26,6 +26,10 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limi
     public HttpContext Http => http;
 
     public RoutedCall Call => call;
+
+    public Router Router => router;
+
+    public Limits Limits => limits;
 
     public ByteString Key { get; private set; } = ByteString.Empty;
 

@@ -22,15 +22,18 @@ internal sealed record ApiRoute(
         new("POST", "/v1/add/", "add", KeyRoutes.AddAsync, "by", "ttl_ms"),
         new("POST", "/v1/sequences/", "sequence", KeyRoutes.SequenceAsync, "count"),
         new("GET", "/v1/scan", "scan", BatchRoutes.ScanAsync,
-            "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation"),
+            "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter"),
         new("DELETE", "/v1/range", "delete_range", BatchRoutes.DeleteRangeAsync, "prefix", "start", "end", "all"),
         new("POST", "/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
-        new("POST", "/v1/transact", "transact", BatchRoutes.TransactAsync),
+        new("POST", "/v1/batch", "batch", IndependentCalls.RunAsync),
+        new("POST", "/v1/read", "read", TransactionRoutes.ReadAsync),
+        new("POST", "/v1/transact", "transact", TransactionRoutes.CommitAsync),
         new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner", "fair"),
         new("PUT", "/v1/locks/", "renew", LockRoutes.RenewAsync, "token", "ttl_ms") { IsUrgent = true },
         new("DELETE", "/v1/locks/", "unlock", LockRoutes.ReleaseAsync, "token") { IsUrgent = true },
         new("GET", "/v1/watch", "watch", WatchRoute.RunAsync,
-            "prefix", "start", "end", "from_now", "keys_only", "cursor") { IsStream = true },
+            "prefix", "start", "end", "from_now", "keys_only", "cursor", "heartbeat_ms") { IsStream = true },
+        new("GET", "/v1/cluster", "cluster", ClusterRoute.DescribeAsync) { IsUrgent = true },
         new("GET", "/v1/openapi.json", "openapi", HttpApi.DescribeAsync),
     ];
 
@@ -45,10 +48,10 @@ internal sealed record ApiRoute(
 
     public bool HasKey => Path[^1] == '/';
 
-    public bool HasBody => Operation is "put" or "multi_get" or "transact";
+    public bool HasBody => Operation is "put" or "multi_get" or "batch" or "read" or "transact";
 
     public string[] Parameters => field ??= HasKey ? [.. Query, "key", "timeout_ms"]
-        : Operation is "watch" or "openapi" ? Query
+        : Operation is "watch" or "cluster" or "openapi" ? Query
         : [.. Query, "timeout_ms"];
 
     public bool Matches(string path) => HasKey ? path.StartsWith(Path, StringComparison.Ordinal) : path == Path;

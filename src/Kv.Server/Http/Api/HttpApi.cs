@@ -7,6 +7,8 @@ using Kv.Server.Ports;
 using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using MinDataRate = Microsoft.AspNetCore.Server.Kestrel.Core.MinDataRate;
 
 namespace Kv.Server.Http.Api;
 
@@ -14,6 +16,9 @@ internal sealed class HttpApi(ServerOptions options, Router router)
 {
     /// <summary>The target is text, is split, and is decoded.</summary>
     private const int UrlCopies = 6;
+
+    /// <summary>A slow body keeps its share of the memory budget.</summary>
+    private static readonly MinDataRate RateMin = new(bytesPerSecond: 16 << 10, TimeSpan.FromSeconds(5));
 
     /// <summary>Path and query as they were sent; null = the request is not for the API.</summary>
     public static string? TargetOf(HttpContext http)
@@ -31,8 +36,17 @@ internal sealed class HttpApi(ServerOptions options, Router router)
         await document.CopyToAsync(request.Http.Response.Body, request.Http.RequestAborted);
     }
 
-    public async Task HandleAsync(HttpContext http, string target)
+    /// <param name="http">The request.</param>
+    /// <param name="target">Of <see cref="TargetOf"/>.</param>
+    /// <param name="isLibrary">Whether a client library sends it to the client port, which needs no http.api.</param>
+    public async Task HandleAsync(HttpContext http, string target, bool isLibrary)
     {
+        if (!HttpProtocol.IsHttp2(http.Request.Protocol))
+        {
+            http.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = RateMin;
+            http.Features.GetRequiredFeature<IHttpMinResponseDataRateFeature>().MinDataRate = RateMin;
+        }
+
         // Routes have their own limits. Kestrel discards an unread body for some seconds, unless it is over this one:
         // then it closes the connection, and the client may lose the response.
         http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
@@ -45,11 +59,11 @@ internal sealed class HttpApi(ServerOptions options, Router router)
         using var call = new RoutedCall(router, http, "http", route?.Operation ?? "other", http.RequestAborted);
         try
         {
-            CheckCaller(http, call);
+            CheckCaller(http, call, isLibrary);
             CheckShape(http, route ?? throw NoRoute(http, parts[0]));
             call.Port.ResponseCopies = route.ResponseCopies;
             GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes + (target.Length * UrlCopies), route.IsUrgent));
-            var request = new ApiRequest(http, call, options.Store.Limits);
+            var request = new ApiRequest(http, call, router, options.Store.Limits);
             request.Parse(route, parts[0], parts is [_, var query] ? query : "");
             if (!route.HasBody)
             {
@@ -105,9 +119,9 @@ internal sealed class HttpApi(ServerOptions options, Router router)
         }
     }
 
-    private void CheckCaller(HttpContext http, RoutedCall call)
+    private void CheckCaller(HttpContext http, RoutedCall call, bool isLibrary)
     {
-        if (!options.HasHttpApi)
+        if (!options.HasHttpApi && !isLibrary)
         {
             throw new GatewayException(Failure.Denied, "the HTTP API is off: start the store with http.api=true");
         }

@@ -87,6 +87,11 @@ internal readonly struct JsonFields
         ? list.EnumerateArray()
         : throw Error($"{name} must be an array");
 
+    public IEnumerable<JsonElement> OptionalList(string name) => Find(name) is null ? [] : List(name);
+
+    public JsonFields? Object(string name, string[] known) =>
+        Find(name) is { } field ? new JsonFields(field, $"{_place}.{name}", known) : null;
+
     /// <summary>Decodes a key or value as the field NAME_encoding says.</summary>
     public ByteString Decode(JsonElement field, string name)
     {
@@ -110,7 +115,7 @@ internal readonly struct JsonFields
     private string DigitsOf(JsonElement field, string name) =>
         field.ValueKind == JsonValueKind.String ? TextOf(field, name) : field.GetRawText();
 
-    private string TextOf(JsonElement field, string name) =>
+    public string TextOf(JsonElement field, string name) =>
         field.ValueKind == JsonValueKind.String ? field.GetString()! : throw Error($"{name} must be a string");
 
     private JsonElement? Find(string name) =>

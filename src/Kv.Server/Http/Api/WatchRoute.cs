@@ -13,9 +13,6 @@ internal static class WatchRoute
 {
     private const string MediaType = "text/event-stream";
 
-    /// <summary>Proxies close quiet connections, usually after a minute.</summary>
-    private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
-
     public static async Task RunAsync(ApiRequest request)
     {
         HttpContext http = request.Http;
@@ -23,6 +20,7 @@ internal static class WatchRoute
         (asked.StartKey, asked.EndKey) = request.Range;
         string? lastEvent = http.Request.Headers["Last-Event-ID"];
         asked.Cursor = string.IsNullOrEmpty(lastEvent) ? request.Text("cursor") ?? "" : lastEvent;
+        TimeSpan interval = Heartbeats.IntervalOf(request.Number("heartbeat_ms", 1) ?? 0);
         SetHeaders(http.Response);
         if (HttpMethods.IsHead(http.Request.Method))
         {
@@ -30,32 +28,14 @@ internal static class WatchRoute
             return;
         }
 
-        using var writing = new SemaphoreSlim(1);
-        Task watching = request.Call.WatchAsync(
-            asked,
-            (batch, _) => InTurnAsync($"id: {batch.Cursor}\ndata: ", json => Write(json, batch, asked.KeysOnly)),
+        using var heartbeats = new Heartbeats(interval, request.Call.Clock);
+        await heartbeats.RunAsync(
+            until => request.Call.WatchAsync(asked, SendBatchAsync, until),
+            () => SendAsync(http, ":\n", data: null),
             http.RequestAborted);
-        while (!watching.IsCompleted)
-        {
-            await watching.WaitAsync(KeepAlive, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await (watching.IsCompleted ? Task.CompletedTask : InTurnAsync(":\n", data: null));
-        }
 
-        await watching;
-
-        async Task InTurnAsync(string head, Action<Utf8JsonWriter>? data)
-        {
-            await writing.WaitAsync(CancellationToken.None);
-            try
-            {
-                await SendAsync(http, head, data);
-            }
-            finally
-            {
-                writing.Release();
-            }
-        }
+        Task SendBatchAsync(WatchResponse batch, CancellationToken until) => heartbeats.WriteAsync(
+            () => SendAsync(http, $"id: {batch.Cursor}\ndata: ", json => Write(json, batch, asked.KeysOnly)));
     }
 
     /// <summary>

@@ -529,28 +529,32 @@ class RoutesResponse(_message.Message):
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., routes: _Optional[_Iterable[_Union[_common_pb2.RegionRoute, _Mapping]]] = ..., stores: _Optional[_Iterable[_Union[_common_pb2.StoreInfo, _Mapping]]] = ..., region_time: _Optional[int] = ..., cluster_id: _Optional[int] = ..., more: bool = ..., from_store: bool = ..., site: _Optional[_Union[_common_pb2.Site, _Mapping]] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["bytes_max", "context", "end_key", "keys_only", "limit", "mode", "plans_pages", "reverse", "start_key", "transaction"]
+    __slots__ = ["bytes_max", "context", "delimiter", "end_key", "keys_only", "limit", "mode", "plans_pages", "prefix_bytes", "reverse", "start_key", "transaction"]
     BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    DELIMITER_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     MODE_FIELD_NUMBER: _ClassVar[int]
     PLANS_PAGES_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_BYTES_FIELD_NUMBER: _ClassVar[int]
     REVERSE_FIELD_NUMBER: _ClassVar[int]
     START_KEY_FIELD_NUMBER: _ClassVar[int]
     TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     bytes_max: int
     context: RegionContext
+    delimiter: bytes
     end_key: bytes
     keys_only: bool
     limit: int
     mode: ReadMode
     plans_pages: bool
+    prefix_bytes: int
     reverse: bool
     start_key: bytes
     transaction: _common_pb2.TransactionId
-    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., reverse: bool = ..., limit: _Optional[int] = ..., keys_only: bool = ..., mode: _Optional[_Union[ReadMode, str]] = ..., bytes_max: _Optional[int] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., plans_pages: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., reverse: bool = ..., limit: _Optional[int] = ..., keys_only: bool = ..., mode: _Optional[_Union[ReadMode, str]] = ..., bytes_max: _Optional[int] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., plans_pages: bool = ..., delimiter: _Optional[bytes] = ..., prefix_bytes: _Optional[int] = ...) -> None: ...
 
 class ScanResponse(_message.Message):
     __slots__ = ["more", "next_key", "page_bounds", "region_error", "region_time", "rows"]
@@ -747,30 +751,34 @@ class ViewStepResult(_message.Message):
     def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ..., accepts_pause: bool = ..., standby: _Optional[_Union[_common_pb2.StandbyView, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["cursor", "end_key", "from_now", "keys_only", "start_key"]
+    __slots__ = ["cursor", "end_key", "from_now", "heartbeat_ms", "keys_only", "start_key"]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     FROM_NOW_FIELD_NUMBER: _ClassVar[int]
+    HEARTBEAT_MS_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
     START_KEY_FIELD_NUMBER: _ClassVar[int]
     cursor: str
     end_key: bytes
     from_now: bool
+    heartbeat_ms: int
     keys_only: bool
     start_key: bytes
-    def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., cursor: _Optional[str] = ..., from_now: bool = ..., keys_only: bool = ...) -> None: ...
+    def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., cursor: _Optional[str] = ..., from_now: bool = ..., keys_only: bool = ..., heartbeat_ms: _Optional[int] = ...) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["changes", "cursor", "is_current", "is_folded"]
+    __slots__ = ["changes", "cursor", "is_current", "is_folded", "is_heartbeat"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     IS_CURRENT_FIELD_NUMBER: _ClassVar[int]
     IS_FOLDED_FIELD_NUMBER: _ClassVar[int]
+    IS_HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     changes: _containers.RepeatedCompositeFieldContainer[Change]
     cursor: str
     is_current: bool
     is_folded: bool
-    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., cursor: _Optional[str] = ..., is_current: bool = ..., is_folded: bool = ...) -> None: ...
+    is_heartbeat: bool
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., cursor: _Optional[str] = ..., is_current: bool = ..., is_folded: bool = ..., is_heartbeat: bool = ...) -> None: ...
 
 class WriteCommand(_message.Message):
     __slots__ = ["first_index", "identity", "is_tentative", "mutations"]

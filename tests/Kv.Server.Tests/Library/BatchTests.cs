@@ -1,0 +1,76 @@
+using System.Text.Json.Nodes;
+using Kv.Client;
+
+namespace Kv.Server.Tests.Library;
+
+public sealed class BatchTests(LibraryStore store) : IClassFixture<LibraryStore>
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("'get'", "'row':{'value':'5'}", "5")]
+    [InlineData("'get','exists_only':true,'max_staleness_ms':0", "'row':{}", "5")]
+    [InlineData("'put','value':'new','if':{'value':'5'}", "'applied':true", "new")]
+    [InlineData("'put','value':'new','if':{'absent':true}", "'applied':false,'current':{'value':'5'}", "5")]
+    [InlineData("'get_and_put','value':'new'", "'applied':true,'previous':{'value':'5'}", "new")]
+    [InlineData("'delete','if':{'value':'5'}", "'applied':true", null)]
+    [InlineData("'add','by':'-7','if':{'value':'5'}", "'applied':true,'number':'-2'", "-2")]
+    [InlineData("'append','value':'00'", "'applied':true,'number':'3'", "500")]
+    [InlineData("'touch','ttl_ms':3600000,'if':{'value':'5'}", "'applied':true", "5")]
+    [InlineData("'sequence','count':3", "'applied':true,'number':'0'", "5")]
+    [InlineData("'reset_sequence','to':3", "'applied':true,'number':'0'", "5")]
+    public async Task Call_HasItsEffect_AndItsResult(string op, string result, string? value)
+    {
+        string key = $"{Guid.NewGuid()}";
+        await store.Kv.PutAsync(key, "5", Token);
+
+        JsonNode line = (await store.PostAsync("batch", $"{{'calls':[{{'key':'{key}','op':{op}}}]}}")).Lines.Single();
+
+        Assert.Equal($"{{'index':0,{result}}}", WithoutRevisions(line).ToJsonString().Replace('"', '\''));
+        Assert.Equal(value, await store.Kv.GetTextAsync(key, Token));
+    }
+
+    [Fact]
+    public async Task Calls_FailAlone_AndAreAppliedOnceForTheirKeys()
+    {
+        const string Body = """
+            {'calls':[{'op':'add','key':'n','idempotency_key':'1'},{'op':'add','key':'n','idempotency_key':'2'},
+            {'op':'put','key':'','value':''},{'op':'get','key':'nowhere'}]}
+            """;
+        await store.PostAsync("batch", Body);
+
+        JsonNode[] lines = [.. (await store.PostAsync("batch", Body)).Lines.OrderBy(line => (int)line["index"]!)];
+
+        Assert.Equal(["1", "2"], lines[..2].Select(static line => $"{line["number"]}").Order());
+        Assert.Equal("invalid", $"{lines[2]["problem"]!["kind"]}");
+        Assert.Equal("""{"index":3,"row":null}""", lines[3].ToJsonString());
+        Assert.Equal("2", await store.Kv.GetTextAsync("n", Token));
+    }
+
+    [Theory]
+    [InlineData("{'op':'delete','key':'k','if':{}}", "one of revision")]
+    [InlineData("{'op':'get','key':'k','if':{'absent':true}}", "'if' is not one of")]
+    [InlineData("{'op':'touch','key':'k','ttl_ms':1}", "if is missing")]
+    [InlineData("{'op':'delete','key':'k','idempotency_key':''}", "is empty")]
+    [InlineData("{'op':'erase','key':'k'}", "op must be")]
+    public async Task MalformedCall_RejectsTheWholeBatch(string call, string cause)
+    {
+        (int status, JsonNode[] lines) =
+            await store.PostAsync("batch", $"{{'calls':[{{'op':'put','key':'never','value':''}},{call}]}}");
+
+        Assert.Equal((400, false), (status, await store.Kv.ExistsAsync("never", Token)));
+        Assert.Contains(cause, $"{lines[0]["detail"]}");
+    }
+
+    private static JsonNode WithoutRevisions(JsonNode line)
+    {
+        foreach (JsonObject one in line.AsObject().Select(static field => field.Value).Append(line).OfType<JsonObject>()
+            .ToArray())
+        {
+            one.Remove("revision");
+            one.Remove("revision_string");
+        }
+
+        return line;
+    }
+}

@@ -1,0 +1,162 @@
+using System.Text.Json.Nodes;
+using Kv.Base;
+using Kv.Client;
+
+namespace Kv.Server.Tests.Library;
+
+/// <summary>Transactions whose reads and commit are separate calls.</summary>
+public sealed class ProofTests(LibraryStore store) : IClassFixture<LibraryStore>
+{
+    private readonly string _room = $"room/{Guid.NewGuid()}/";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Booking_AfterAGetOfAKeyThatItsScanLacked_Conflicts()
+    {
+        JsonNode scan = await ReadAsync($"'ranges':[{{'prefix':'{_room}'}}]");
+        await store.Kv.PutAsync(_room + "bob", "", Token);
+        JsonNode get = await ReadAsync($"'keys':['{_room}bob']");
+
+        Assert.Equal("conflict", await CommitAsync([scan, get], Put("ann")));
+        Assert.Equal("conflict", await CommitAsync([scan], Put("ann")));
+        Assert.Equal("condition_failed", await CommitAsync([scan], Check("bob", get) + Put("ann")));
+        Assert.False(await store.Kv.ExistsAsync(_room + "ann", Token));
+        Assert.Equal("committed", await CommitAsync([get], Put("ann")));
+    }
+
+    [Theory]
+    [InlineData("'limit':1", "c", "committed")]
+    [InlineData("'limit':1", "a", "conflict")]
+    [InlineData("'limit':1,'reverse':true", "a", "committed")]
+    [InlineData("'limit':1,'reverse':true", "c", "conflict")]
+    [InlineData("'limit':2,'keys_only':true", "c", "conflict")]
+    public async Task RangeWithALimit_IsProvenUpToItsLastRow(string shape, string added, string outcome)
+    {
+        await store.Kv.PutAsync(_room + "b", "", Token);
+        JsonNode scan = await ReadAsync($"'ranges':[{{'prefix':'{_room}',{shape}}}]");
+        await store.Kv.PutAsync(_room + added, "", Token);
+
+        Assert.Equal(outcome, await CommitAsync([scan], operations: ""));
+    }
+
+    [Fact]
+    public async Task LockThatWasLost_FailsTheCondition_AndAChangedReadConflicts()
+    {
+        await store.Kv.PutAsync(_room + "lock", "", Token);
+        JsonNode held = await ReadAsync($"'keys':['{_room}lock']");
+        JsonNode read = await ReadAsync($"'keys':['{_room}a']");
+        await store.Kv.PutAsync(_room + "a", "", Token);
+
+        Assert.Equal("conflict", await CommitAsync([read], Check("lock", held) + Put("b")));
+        read = await ReadAsync($"'keys':['{_room}a']");
+        await store.Kv.DeleteAsync(_room + "lock", Token);
+        Assert.Equal("condition_failed", await CommitAsync([read], Check("lock", held) + Put("b")));
+    }
+
+    [Fact]
+    public async Task Retry_OfACommitThatHasChangedItsOwnReads_GetsItsFirstOutcome()
+    {
+        JsonNode read = await ReadAsync($"'keys':['a-count'],'ranges':[{{'prefix':'{_room}'}}]");
+        string operations = Put("ann") + "{'op':'add','key':'a-count'},";
+
+        Assert.Equal("committed", await CommitAsync([read], operations, idempotencyKey: "same"));
+        Assert.Equal("committed", await CommitAsync([read], operations, idempotencyKey: "same"));
+
+        Assert.Equal("1", await store.Kv.GetTextAsync("a-count", Token));
+    }
+
+    [Fact]
+    public async Task Turn_ReservesTheKeys_UntilTheCommit()
+    {
+        JsonNode first = await ReadAsync("'ranges':[{'prefix':'t/'}]");
+        await store.Kv.PutAsync("t/9", "first", Token);
+        string turn = $"{(await PostCommitAsync([first], "{'op':'put','key':'t/0','value':''},"))!["turn"]}";
+
+        // A reservation lasts a second, which a busy machine can miss.
+        await Wait.UntilAsync(async () =>
+        {
+            JsonNode read = await ReadAsync($"'ranges':[{{'prefix':'t/'}}],'turn':'{turn}'");
+            Task rival = store.Kv.PutAsync("t/9", "rival", Token).AsTask();
+            await Task.WhenAny(rival, Task.Delay(100, Token));
+            JsonNode? problem = await PostCommitAsync([read], "{'op':'put','key':'t/0','value':''},");
+            await rival;
+            turn = $"{problem?["turn"]}";
+            return problem?.ToJsonString();
+        });
+    }
+
+    [Fact]
+    public async Task ConcurrentTransfers_KeepTheirSum()
+    {
+        string[] keys = ["a-account", "t-account"];
+        await store.Kv.BatchAsync(new WriteBatch().Put(keys[0], "100").Put(keys[1], "0"), Token);
+
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ =>
+        {
+            for (JsonNode? problem = new JsonObject(); problem is not null;)
+            {
+                JsonNode read = await ReadAsync($"'keys':['{keys[0]}','{keys[1]}'],'turn':{Quote(problem["turn"])}");
+                string Moved(int i, int by) =>
+                    $"{{'op':'put','key':'{keys[i]}','value':'{int.Parse($"{read["rows"]![i]!["value"]}") + by}'}},";
+                problem = await PostCommitAsync([read], Moved(0, -1) + Moved(1, 1), $"{Guid.NewGuid()}");
+                Assert.Equal("conflict", $"{problem?["kind"] ?? "conflict"}");
+            }
+        }));
+
+        Assert.Equal("80", await store.Kv.GetTextAsync(keys[0], Token));
+        Assert.Equal("20", await store.Kv.GetTextAsync(keys[1], Token));
+    }
+
+    [Fact]
+    public async Task DamagedProofsAndTurns_NeverFailTheStore()
+    {
+        var random = new DeterministicRandom(7);
+        await store.Kv.PutAsync(_room + "a", "", Token);
+        JsonNode read = await ReadAsync($"'keys':['k'],'ranges':[{{'prefix':'{_room}'}},{{'start':'zz'}}]");
+        await store.Kv.PutAsync(_room + "b", "", Token);
+        string turn = $"{(await PostCommitAsync([read], Put("c")))!["turn"]}";
+        for (int round = 0; round < 150; round++)
+        {
+            JsonObject damaged = round % 2 == 0
+                ? new() { ["proof"] = Damage($"{read["proof"]}") }
+                : new() { ["proof"] = $"{read["proof"]}", ["turn"] = Damage(turn) };
+
+            Assert.Contains(
+                await CommitAsync([damaged], operations: ""), (string[])["invalid", "conflict", "committed"]);
+        }
+
+        string Damage(string text)
+        {
+            byte[] bytes = Convert.FromBase64String(text);
+            bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
+            return Convert.ToBase64String(bytes, 0, random.Chance(0.2) ? random.Next(bytes.Length) : bytes.Length);
+        }
+    }
+
+    private static string Quote(JsonNode? text) => text is null ? "null" : $"'{text}'";
+
+    private string Put(string guest) => $"{{'op':'put','key':'{_room}{guest}','value':''}},";
+
+    private string Check(string name, JsonNode read) =>
+        $"{{'op':'check','key':'{_room}{name}','revision':{read["rows"]![0]!["revision"]}}},";
+
+    private async Task<JsonNode> ReadAsync(string fields)
+    {
+        (int status, JsonNode[] lines) = await store.PostAsync("read", $"{{{fields}}}");
+        Assert.True(status == 200, $"{lines[0]}");
+        return lines[0];
+    }
+
+    private async Task<string> CommitAsync(JsonNode[] reads, string operations, string? idempotencyKey = null) =>
+        $"{(await PostCommitAsync(reads, operations, idempotencyKey))?["kind"] ?? "committed"}";
+
+    /// <summary>Returns the problem; null = it has committed. Each operation ends with a comma.</summary>
+    private async Task<JsonNode?> PostCommitAsync(JsonNode[] reads, string operations, string? idempotencyKey = null)
+    {
+        string proofs = string.Join(',', reads.Select(static read => Quote(read["proof"])));
+        string turn = Quote(reads[^1]["turn"]);
+        string body = $"{{'proofs':[{proofs}],'turn':{turn},'operations':[{operations.TrimEnd(',')}]}}";
+        return (await store.PostAsync("transact", body, idempotencyKey)).Lines.SingleOrDefault();
+    }
+}
