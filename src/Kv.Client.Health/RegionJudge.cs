@@ -16,7 +16,8 @@ internal sealed class RegionJudge(ClusterSurvey survey, bool trustsStores)
 
     public RegionFault FaultsOf(SurveyedRegion region)
     {
-        RegionFault leader = !trustsStores && region.LeaderStore(survey) == 0 ? RegionFault.NoLeader : 0;
+        RegionFault leader =
+            !trustsStores && region.LeaderStore(survey) == 0 ? RegionFault.NoLeader : RegionFault.None;
         if (!survey.HasQuorum(region, peer => Runs(region, peer)))
         {
             // It may get its quorum back before its leader and its replicas.
@@ -27,9 +28,9 @@ internal sealed class RegionJudge(ClusterSurvey survey, bool trustsStores)
         return region.IsAllCorrupt
             ? RegionFault.None
             : leader
-                | (!trustsStores && WaitsForCatchUp(region) ? RegionFault.QuorumBehind : 0)
-                | (LacksSpace(region) ? RegionFault.QuorumFull : 0)
-                | (up < all ? RegionFault.PeersMissing : 0);
+                | (!trustsStores && WaitsForCatchUp(region) ? RegionFault.QuorumBehind : RegionFault.None)
+                | (LacksSpace(region) ? RegionFault.QuorumFull : RegionFault.None)
+                | (up < all ? RegionFault.PeersMissing : RegionFault.None);
     }
 
     /// <summary>The voters that are up to date, and those that the region has or should have.</summary>

@@ -31,8 +31,8 @@ internal sealed class HoleRecreation(CommandContext context, UnsafeRecovery reco
     /// </summary>
     public async Task RunAsync(HashSet<ulong> lost, bool surelyOff, CancellationToken cancellationToken)
     {
-        if (LacksKeys && found.Surveys.SelectMany(static survey => survey.Peers).Select(static peer => peer.WriteMode)
-            .Aggregate((WriteMode?)null, WriteModes.Newer) is { Kind: WriteModeKind.Standby })
+        WriteMode? mode = Recreations.ModeOf(found.Surveys.SelectMany(static survey => survey.Peers));
+        if (LacksKeys && mode is { Kind: WriteModeKind.Standby })
         {
             throw CtlException.Failure(
                 "this cluster is a standby, which would lack those keys after a promotion: start it again with empty "

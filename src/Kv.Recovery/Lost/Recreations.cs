@@ -43,6 +43,10 @@ internal static class Recreations
                 .Select(hole => (placement.Store.ClientAddress, OfRange(hole.Start, hole.End, peers, now)));
     }
 
+    /// <summary>The newest that any of these replicas has; null = none was ever set.</summary>
+    public static WriteMode? ModeOf(IEnumerable<UnsafePeer> peers) =>
+        peers.Aggregate((WriteMode?)null, static (newest, peer) => WriteModes.Newer(newest, peer.WriteMode));
+
     /// <summary>A replica that lags may still apply the split that gives it these keys.</summary>
     private static bool MayComeBack(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, UnsafePeer[] peers) => peers
         .GroupBy(static peer => peer.Region.Id, static peer => peer.Region)
@@ -89,7 +93,7 @@ internal static class Recreations
             {
                 Epoch = new RegionEpoch { ConfVersion = Epoch.RecoveryStep, Version = version },
                 Revision = RaisedRevisions.Choose(now, peers.Max(static peer => peer.Revision)),
-                WriteMode = peers.Select(static peer => peer.WriteMode).Aggregate(WriteModes.Newer),
+                WriteMode = ModeOf(peers),
             },
         };
     }

@@ -1,7 +1,6 @@
 using Kv.Base;
 using Kv.Server.Options;
 using Kv.Store;
-using Kv.Store.Loop;
 
 namespace Kv.Simulation.Operators;
 
