@@ -19,7 +19,7 @@ internal sealed class TrueState(OperatorWorld world, Machine[] machines)
     private readonly Dictionary<RegionId, RegionDescriptor> _regions = [];
     private readonly Dictionary<RegionId, Instant> _lastLed = [];
     private readonly Dictionary<RegionId, Instant> _lastWhole = [];
-    private readonly Dictionary<RegionId, ulong> _applied = [];
+    private readonly Dictionary<RegionId, (ulong Term, ulong Applied)> _progress = [];
     private readonly Dictionary<(Machine, Machine), Instant> _lastCut = [];
 
     /// <summary>In their newest form.</summary>
@@ -87,11 +87,12 @@ internal sealed class TrueState(OperatorWorld world, Machine[] machines)
     {
         RegionDescriptor region = handle.Descriptor;
 
-        // A leader that has come and gone between two looks has committed an entry.
-        ulong applied = _applied.GetValueOrDefault(region.Id);
-        if (handle.Leader.Peer == handle.Self || handle.Applied.Value > applied || !_lastLed.ContainsKey(region.Id))
+        // A leader that has come and gone between two looks has raised the term, or committed an entry.
+        (ulong term, ulong applied) = _progress.GetValueOrDefault(region.Id);
+        _progress[region.Id] = (Math.Max(term, handle.Leader.Term.Value), Math.Max(applied, handle.Applied.Value));
+        if (handle.Leader.Peer == handle.Self || _progress[region.Id] != (term, applied)
+            || !_lastLed.ContainsKey(region.Id))
         {
-            _applied[region.Id] = Math.Max(applied, handle.Applied.Value);
             _lastLed[region.Id] = world.Clock.Now;
         }
 
