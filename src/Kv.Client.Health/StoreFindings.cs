@@ -115,7 +115,10 @@ internal sealed class StoreFindings(ClusterSurvey survey)
             next = "the empty store needs a quorum to join; without one, see 'kvctl unsafe recover --help'";
         }
 
-        return survey.Regions.Any(region => region.Descriptor.Peers.Any(peer => peer.Store.Value == store.Id))
+        // It may hold the only replicas of the keys that no running store has.
+        return survey.Regions.Count == 0
+            || survey.RangesWithoutRegion(KeySpace.SystemStart, KeySpace.UserEnd).Length > 0
+            || survey.Regions.Any(region => region.Descriptor.Peers.Any(peer => peer.Store.Value == store.Id))
             ? Warn("store-unreachable", text, next, store.Id)
             : new Finding(
                 Severity.Info, "store-unreachable", $"{text}, and holds no replicas", $"kvctl store remove {store.Id}",

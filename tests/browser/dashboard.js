@@ -136,7 +136,8 @@ async function headline() {
   await see("#state", "healthy");
 
   await open("regions");
-  kvctl("region", "split", "--key", `a${"é".repeat(60)}`, "--key", "שלום");
+  kvctl("region", "split", "--key", `a${"é".repeat(60)}`);
+  kvctl("region", "split", "--key", "שלום");
   await see("#region-list", "aé{49}….*שלום");
   assert.equal(await page.$eval("#region-list code", (key) => getComputedStyle(key).unicodeBidi), "isolate");
   await page.focus("#next");

@@ -13,6 +13,7 @@ from kvstore._values import Entry
 from kvstore.queues import WorkerOptions
 from kvstore.queues._board import Board, Offer
 from kvstore.queues._claim import Claim
+from kvstore.queues._place import Place
 from kvstore.queues._layout import Keys, Record
 from kvstore.queues._runner import Runner
 
@@ -91,7 +92,7 @@ class ClockOrder(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_claim_ends_at_once_after_the_sleep_of_its_machine(self):
         self.response_seconds = [0]
-        claim = Claim(self.store, KEY, b"", TTL)
+        claim = Claim(self.store, KEY, b"", TTL, Place(set()))
         await claim.try_write(b"")
         renewing = asyncio.create_task(claim.renew_during(asyncio.Future()))
         await run_ready_tasks()
@@ -117,7 +118,7 @@ class ClockOrder(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_claim_counts_from_before_its_write(self):
         self.response_seconds = [20]
-        claim = Claim(self.store, KEY, b"", TTL)
+        claim = Claim(self.store, KEY, b"", TTL, Place(set()))
         await claim.try_write(b"")
         self.assertEqual(75, claim.seconds_left)
 
@@ -125,7 +126,7 @@ class ClockOrder(unittest.IsolatedAsyncioTestCase):
         for reading in range(8):
             with self.subTest(reading=reading):
                 self.now, self.response_seconds, self.pauses = 0, [0], []
-                claim = Claim(self.store, KEY, b"", TTL)
+                claim = Claim(self.store, KEY, b"", TTL, Place(set()))
                 await claim.try_write(b"")
                 self.pauses = [0] * reading + [80]
                 renewing = asyncio.create_task(claim.renew_during(asyncio.Future()))
@@ -140,7 +141,8 @@ class ClockOrder(unittest.IsolatedAsyncioTestCase):
         handler = mock.AsyncMock()
         runner = Runner(self.store, KEYS, handler, WorkerOptions(claim_ttl=TTL), mock.Mock())
         asyncio.get_running_loop().call_soon(setattr, self, "now", TTL)
-        outcome = await runner.run(Offer(Entry(KEY, b"", 1, None), KEYS.parse(KEY), Record(b"")))
+        job = Offer(Entry(KEY, b"", 1, None), KEYS.parse(KEY), Record(b""))
+        outcome = await runner.run(job, Place(set()), is_alone=False)
         handler.assert_not_called()
         self.assertEqual("released", outcome)
 

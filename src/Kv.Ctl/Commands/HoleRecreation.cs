@@ -24,27 +24,20 @@ internal sealed class HoleRecreation(CommandContext context, UnsafeRecovery reco
     private bool LacksSystemRegion =>
         found.Holes.Any(static hole => hole.Start.Span.SequenceEqual(KeySpace.SystemStart));
 
-    private bool LacksKeys => found.Holes.Any(static hole => !hole.End.Span.SequenceEqual(KeySpace.SystemEnd));
+    private bool LacksKeys => LacksKeysIn(found);
 
     /// <summary>
     /// Each round asks all stores again, so a range is re-created only after two surveys have missed it.
     /// </summary>
     public async Task RunAsync(HashSet<ulong> lost, bool surelyOff, CancellationToken cancellationToken)
     {
-        WriteMode? mode = Recreations.ModeOf(found.Surveys.SelectMany(static survey => survey.Peers));
-        if (LacksKeys && mode is { Kind: WriteModeKind.Standby })
-        {
-            throw CtlException.Failure(
-                "this cluster is a standby, which would lack those keys after a promotion: start it again with empty "
-                    + "stores, and run 'kvctl standby init' to copy its primary");
-        }
-
         UnsafeRecoveryPlan earlier = found;
         for (int round = 0; round < RoundsMax && found.Holes.Count > 0 && !AreRecreated; round++)
         {
             await Task.Delay(RoundPause, cancellationToken);
             UnsafeRecoveryPlan plan =
                 await recovery.PlanAsync(context.Connection.Seeds, lost, surelyOff, cancellationToken);
+            RequireNoStandby(plan);
             AreRecreated = plan.Holes.Count == 0;
             _failure = "placement does not run, or a replica that lags still covers the keys";
             foreach ((string address, UnsafeRecoverRequest request) in
@@ -88,6 +81,20 @@ internal sealed class HoleRecreation(CommandContext context, UnsafeRecovery reco
             context.Warn(isDone ? throw CtlException.Failure(advice) : advice);
         }
     }
+
+    private static void RequireNoStandby(UnsafeRecoveryPlan plan)
+    {
+        WriteMode? mode = Recreations.ModeOf(plan.Surveys.SelectMany(static one => one.Peers.Concat(one.Stopped)));
+        if (LacksKeysIn(plan) && mode is { Kind: WriteModeKind.Standby })
+        {
+            throw CtlException.Failure(
+                "this cluster is a standby, which would lack those keys after a promotion: start it again with empty "
+                    + "stores, and run 'kvctl standby init' to copy its primary");
+        }
+    }
+
+    private static bool LacksKeysIn(UnsafeRecoveryPlan plan) =>
+        plan.Holes.Any(static hole => !hole.End.Span.SequenceEqual(KeySpace.SystemEnd));
 
     private void AdviseAfterwards()
     {

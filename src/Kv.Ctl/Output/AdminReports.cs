@@ -266,6 +266,7 @@ internal static partial class AdminReports
 
     private static string StateOf(RegionStatus status) => status switch
     {
+        { IsLost: true } => "keys lost",
         { LeaderStoreId: 0 } => "no leader",
         { System: true } => "system",
         { Asleep: true } => "asleep",

@@ -51,6 +51,7 @@ internal static class HealthReports
             Region = region.Descriptor.ToUserMessage(),
             System = region.Descriptor.IsSystem,
             LeaderStoreId = region.LeaderStore(survey),
+            IsLost = region.IsLost,
             Bytes = region.Reports.Select(static report => report.Bytes).DefaultIfEmpty().Max(),
             Keys = region.Reports.Select(static report => report.Keys).DefaultIfEmpty().Max(),
         });

@@ -128,6 +128,7 @@ internal sealed class StatusAnswers(Leadership lead)
             Keys = region.Keys,
             System = region.Descriptor.IsSystem,
             Asleep = region.Asleep,
+            IsLost = region.IsLost,
             Committed = region.Committed,
             Applied = region.Applied,
             RequestsPerSecond = region.RequestsPerSecond,

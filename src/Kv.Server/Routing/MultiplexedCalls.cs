@@ -36,9 +36,9 @@ internal sealed class MultiplexedCalls(
             throw GatewayException.Invalid($"the message holds {calls.Count} calls, 1 to {CallsMax} are allowed");
         }
 
-        if (http.Request.Headers.ContainsKey("Idempotency-Key"))
+        if (http.Request.Headers.ContainsKey("Idempotency-Key") || http.Request.Headers.ContainsKey("Kv-First-Sent"))
         {
-            throw GatewayException.Invalid("give each call an idempotency_key, in place of the header");
+            throw GatewayException.Invalid("give each call an idempotency_key and a first_sent, in place of headers");
         }
 
         _ports = [.. calls.Select(_ => new PortCall(_carrier) { ResponseCopies = _carrier.ResponseCopies })];

@@ -12,8 +12,10 @@ internal static class Proofs
 {
     private const byte Format = 1;
 
+    private const int KeysMax = CommitOperation.KeysMax + ScanLimits.RowsMax;
+
     /// <summary>Reads may repeat keys, so a transaction within its limits can have more than those allow.</summary>
-    private const int EntriesMax = 4 * (CommitOperation.KeysMax + ScanLimits.RowsMax);
+    private const int EntriesMax = 4 * KeysMax;
 
     /// <summary>Each range is compared with all that were read before.</summary>
     private const int RangesMax = 10 * Limits.TransactionRangesMax;
@@ -56,7 +58,8 @@ internal static class Proofs
             });
         }
 
-        return draft;
+        return draft.ReadCount <= KeysMax ? draft : throw GatewayException.Invalid(
+            $"the transaction has read {draft.ReadCount} keys and rows, the limit is {KeysMax}");
     }
 
     private static void Write(CodedOutputStream output, TransactionScan scan)

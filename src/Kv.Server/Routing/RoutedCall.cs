@@ -128,10 +128,17 @@ internal sealed class RoutedCall(
     public Task CleanUpAsync(Mutation delete) =>
         CleanUpAsync(new RelayOperation(new Request { Write = new() { Mutations = { delete } } }));
 
-    /// <summary>What it fails to remove expires.</summary>
-    public async Task CleanUpAsync(RegionOperation removal) =>
-        await router.Client.RunAsync(removal, CancellationToken.None).AsTask()
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    public async Task CleanUpAsync(RegionOperation removal)
+    {
+        try
+        {
+            await router.Client.RunAsync(removal, CancellationToken.None);
+        }
+        catch (KvException)
+        {
+            // What is left expires. This failure must not take the place of the call's own result.
+        }
+    }
 
     public async Task WatchAsync(
         WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)

@@ -54,6 +54,8 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
     /// <summary>Null = a proof does not hold any more, and <see cref="Turn"/> is that of the next run.</summary>
     public async ValueTask<TransactResponse?> CommitAsync(string[] proofs, Mutation[] operations)
     {
+        // The caller's limits count also if the proofs decide the commit by themselves.
+        await call.AdmitAsync(new Request { Step = new TransactionStep { Kind = StepKind.Decide } });
         TransactionDraft draft = Proofs.Replay(proofs);
         await AdmitTurnAsync();
         bool hasUsedReservation = false;

@@ -34,6 +34,7 @@ internal sealed class Inspection(LoopParts loop)
                 Keys = peer.Handle.EstimatedKeys,
                 System = descriptor.IsSystem,
                 Asleep = peer.Sleep == SleepPhase.Asleep,
+                IsLost = peer.Handle.IsLost,
                 Committed = status.Committed.Value,
                 Applied = peer.Handle.Applied.Value,
             },

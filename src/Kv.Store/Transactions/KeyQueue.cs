@@ -28,6 +28,8 @@ internal sealed class KeyQueue(RegionHandle region)
     /// <summary>Up to so many waiting writers of its keys, a read goes first.</summary>
     private const int ShortQueueMax = 3;
 
+    private const int SmallWriteKeysMax = 16;
+
     private readonly Dictionary<IResponseSink, long> _callerCosts = [];
     private readonly List<KeyWaiter> _waiting = [];
 
@@ -130,6 +132,13 @@ internal sealed class KeyQueue(RegionHandle region)
         }
     }
 
+    /// <summary>
+    /// On its way to the log, a large write waits for the disk or in a bulk window, where small ones overtake it. So
+    /// one that uses its reservation keeps its keys until it has a response.
+    /// </summary>
+    private static bool IsLarge(KeyWaiter write) =>
+        write.Claims.Length > SmallWriteKeysMax || write.Cost > CallerCostMin;
+
     /// <summary>The uses by earlier requests that a claim has to wait for.</summary>
     private static KeyUse ConflictsOf(KeyClaim claim, KeyWaiter waiter) => claim.Use == KeyUse.Read
         ? KeyUse.None
@@ -188,7 +197,8 @@ internal sealed class KeyQueue(RegionHandle region)
             return;
         }
 
-        bool leavesNothing = isAdmitted && waiter is { IsWrite: true, TakesHolds: false, ChecksRanges: false };
+        bool leavesNothing = isAdmitted && waiter is { IsWrite: true, TakesHolds: false, ChecksRanges: false }
+            && !(waiter.Reservation != 0 && IsLarge(waiter));
         foreach (KeyClaim claim in waiter.Claims)
         {
             KeyUse left = claim.Use == KeyUse.Write ? KeyUse.Admitted : KeyUse.None;

@@ -61,6 +61,7 @@ public sealed class LostRegionTests : IAsyncLifetime
         await Wait.UntilAsync(async () => await TryAsync(_recover) is { ExitCode: 1 } result
             && result.Error.Contains("--recreate") ? null : "the ranges without a replica are not reported");
 
+        Assert.DoesNotContain("holds no replicas", (await TryAsync("cluster", "check")).Output);
         (await Kvctl.RunAsync(Survivors, _recover)).FailedWith(1, "kvctl: access denied");
 
         KvctlResult recovered = (await TryAsync([.. _recover, "--recreate"])).Succeeded();
@@ -71,6 +72,8 @@ public sealed class LostRegionTests : IAsyncLifetime
         (await Kvctl.RunAsync(Survivors, "get", "a/1")).FailedWith(1, "denied");
         Assert.Contains("keys-lost", (await TryAsync("cluster", "check")).Output);
         (await TryAsync("backup", _folder["second"])).FailedWith(1, "were lost");
+        await Wait.UntilAsync(async () =>
+            await RunAsync("region list --output table") is var list && list.Contains("keys lost") ? null : list);
         (await TryAsync("du")).FailedWith(1, "were lost");
         await RunAsync("quota set m/ 1");
 

@@ -50,7 +50,7 @@ public sealed class BatchTests(LibraryStore store) : IClassFixture<LibraryStore>
     [Theory]
     [InlineData("{'op':'delete','key':'k','if':{}}", "one of revision")]
     [InlineData("{'op':'get','key':'k','if':{'absent':true}}", "'if' is not one of")]
-    [InlineData("{'op':'touch','key':'k','ttl_ms':1}", "if is missing")]
+    [InlineData("{'op':'touch','key':'k','ttl_ms':1}", "a touch needs")]
     [InlineData("{'op':'delete','key':'k','idempotency_key':''}", "is empty")]
     [InlineData("{'op':'erase','key':'k'}", "op must be")]
     public async Task MalformedCall_RejectsTheWholeBatch(string call, string cause)

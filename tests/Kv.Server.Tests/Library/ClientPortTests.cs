@@ -41,6 +41,23 @@ public sealed class ClientPortTests(LibraryStore store) : IClassFixture<LibraryS
         Assert.Equal((status, status == 204), ((int)response.StatusCode, await store.Kv.ExistsAsync(key, Token)));
     }
 
+    [Theory]
+    [InlineData("add/ignored", "by=5", "Accept", "takes no body")]
+    [InlineData("batch", """{"calls":[{"op":"add","key":"ignored"}]}""", "Kv-First-Sent", "in place of headers")]
+    public async Task InputThatWouldBeIgnored_IsRejected_AlsoOverHttp2(
+        string route, string body, string header, string cause)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, route) { Content = new StringContent(body) };
+        (request.Version, request.VersionPolicy) = (new Version(2, 0), HttpVersionPolicy.RequestVersionExact);
+        request.Content.Headers.ContentLength = null;
+        request.Headers.TryAddWithoutValidation(header, "1");
+
+        using HttpResponseMessage response = await store.Http.SendAsync(request, Token);
+
+        Assert.Contains(cause, await response.Content.ReadAsStringAsync(Token));
+        Assert.False(await store.Kv.ExistsAsync("ignored", Token));
+    }
+
     [Fact]
     public async Task Http1_KeepsItsOwnLimitOfTheUrl()
     {

@@ -87,6 +87,36 @@ public sealed class ProofTests(LibraryStore store) : IClassFixture<LibraryStore>
     }
 
     [Fact]
+    public async Task LargeCommit_WithinItsReservation_IsNotOvertakenByAWaitingWrite()
+    {
+        string[] keys = [.. Enumerable.Range(0, 100).Select(i => $"{_room}{i}")];
+        string read = $"'keys':[{string.Join(',', keys.Select(static key => $"'{key}'"))}]";
+        string writes = string.Concat(Enumerable.Range(0, 100).Select(i => Put($"copy/{i}")));
+        for (int round = 0; round < 10; round++)
+        {
+            JsonNode first = await ReadAsync(read);
+            await store.Kv.PutAsync(keys[0], "first", Token);
+            string turn = $"{(await PostCommitAsync([first], writes))!["turn"]}";
+            long began = TimeProvider.System.GetTimestamp();
+            JsonNode second = await ReadAsync($"{read},'turn':'{turn}'");
+            Task rival = store.Kv.PutAsync(keys[0], "rival", Token).AsTask();
+            await Task.WhenAny(rival, Task.Delay(20, Token));
+
+            JsonNode? problem = await PostCommitAsync([second], writes);
+
+            await rival;
+            Assert.True(problem is null || TimeProvider.System.GetElapsedTime(began).TotalSeconds >= 1, $"{problem}");
+        }
+    }
+
+    [Theory]
+    [InlineData("transact", "{'proofs':null,'operations':[{'op':'put','key':'null','value':''}]}")]
+    [InlineData("batch", "{'calls':[{'op':'put','key':'null','value':'','if':null}]}")]
+    [InlineData("read", "{'ranges':[{'prefix':null}]}")]
+    public async Task Null_InPlaceOfAGuard_IsRejected(string route, string body) =>
+        Assert.Contains("is null", $"{(await store.PostAsync(route, body)).Lines[0]["detail"]}");
+
+    [Fact]
     public async Task ConcurrentTransfers_KeepTheirSum()
     {
         string[] keys = ["a-account", "t-account"];

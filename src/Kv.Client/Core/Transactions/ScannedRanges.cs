@@ -20,7 +20,7 @@ internal sealed class ScannedRanges(IEnumerable<ByteString> present)
     /// <inheritdoc cref="TransactionScan.Requested"/>
     public KeyRanges Requested { get; } = new();
 
-    public HashSet<ByteString> ExpiringRows { get; } = [];
+    public HashSet<ByteString> ExpiringRows { get; } = new(SeededKeys.Comparer);
 
     public int RowCount { get; private set; }
 
@@ -55,9 +55,16 @@ internal sealed class ScannedRanges(IEnumerable<ByteString> present)
         Protected.Add(range);
         Requested.Add(scan.Requested);
         ExpiringRows.UnionWith(scan.Stored.Where(static row => row.TtlMs > 0).Select(static row => row.Key));
-        return _present.GetViewBetween(range.Start.Memory, range.End.Memory)
-            .Select(UnsafeByteOperations.UnsafeWrap)
-            .Where(range.Contains)
-            .Except(scan.Stored.Select(static row => row.Key));
+        ByteString[] missing =
+        [
+            .. _present.GetViewBetween(range.Start.Memory, range.End.Memory)
+                .Select(UnsafeByteOperations.UnsafeWrap)
+                .Where(range.Contains)
+                .Except(scan.Stored.Select(static row => row.Key), SeededKeys.Comparer),
+        ];
+
+        // The transaction is doomed, and a later scan need not find that again.
+        Array.ForEach(missing, key => _present.Remove(key.Memory));
+        return missing;
     }
 }

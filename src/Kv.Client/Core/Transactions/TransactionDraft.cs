@@ -11,10 +11,10 @@ namespace Kv.Client.Core;
 /// </summary>
 internal sealed class TransactionDraft
 {
-    private readonly Dictionary<ByteString, ulong> _reads = [];
+    private readonly Dictionary<ByteString, ulong> _reads = new(SeededKeys.Comparer);
     private readonly List<Mutation> _writes = [];
-    private readonly HashSet<ByteString> _required = [];
-    private readonly HashSet<ByteString> _contradicted = [];
+    private readonly HashSet<ByteString> _required = new(SeededKeys.Comparer);
+    private readonly HashSet<ByteString> _contradicted = new(SeededKeys.Comparer);
 
     // Null until it scans.
     private ScannedRanges? _scanned;

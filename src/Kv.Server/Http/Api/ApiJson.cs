@@ -67,6 +67,22 @@ internal static class ApiJson
         json.WriteString("detail", failure.Message);
         json.WriteString("retry", failure.Retry);
         json.WriteBoolean("in_doubt", failure.Kind == Failure.InDoubt);
+
+        // A call of a batch, and a stream that has begun, have no headers for these.
+        if (failure.IsReadOnly)
+        {
+            json.WriteString("site", failure.IsNotPrimary ? "not_primary" : "read_only");
+        }
+
+        if (failure.RetryAfterMs > 0)
+        {
+            json.WriteNumber("retry_after_ms", failure.RetryAfterMs);
+        }
+
+        if (failure.UnixMs > 0)
+        {
+            json.WriteNumber("cluster_unix_ms", failure.UnixMs);
+        }
     };
 
     public static void WriteBytes(this Utf8JsonWriter json, string name, ByteString bytes)

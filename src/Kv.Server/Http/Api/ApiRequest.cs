@@ -13,6 +13,7 @@ using Kv.Server.Admission;
 using Kv.Server.Routing;
 using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Server.Http.Api;
 
@@ -98,7 +99,7 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     public async ValueTask RequireNoBodyAsync()
     {
         bool hasBody = http.Request.ContentLength > 0;
-        if (http.Request.Headers.TransferEncoding.Count > 0)
+        if (!hasBody && http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody)
         {
             using PortCall.ClientWait wait = call.Port.WaitForClient();
             hasBody = await http.Request.Body.ReadAsync(new byte[1], CancellationToken.None) > 0;

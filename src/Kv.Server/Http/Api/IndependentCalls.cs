@@ -79,6 +79,7 @@ internal static class IndependentCalls
     /// <summary>The write comes last.</summary>
     private static Mutation[] ToMutations(string op, ByteString key, JsonFields call)
     {
+        call.RequireNotNull("if", "idempotency_key");
         Expectation? expected =
             call.Object("if", JsonConditions.Fields) is { } condition ? JsonConditions.Read(condition) : null;
         ulong ttlMs = (ulong)(call.Number("ttl_ms", 1) ?? 0);
@@ -93,9 +94,11 @@ internal static class IndependentCalls
             "reset_sequence" => new()
             {
                 Kind = MutationKind.SequenceReset,
-                Number = call.Number("to", 0) ?? throw call.Error("to is missing"),
+                Number = call.Number("to", 0) ?? throw call.Error("'to' is missing"),
             },
-            "touch" => new() { Kind = MutationKind.Touch, Expected = expected ?? throw call.Error("if is missing") },
+            "touch" => expected is { Absent: false } && ttlMs > 0
+                ? new() { Kind = MutationKind.Touch, Expected = expected }
+                : throw call.Error("a touch needs ttl_ms, and an 'if' with revision or value"),
             _ => new() { Kind = MutationKind.Delete },
         };
         (write.Key, write.TtlMs) = (key, ttlMs);

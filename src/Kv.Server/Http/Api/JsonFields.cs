@@ -87,6 +87,18 @@ internal readonly struct JsonFields
         ? list.EnumerateArray()
         : throw Error($"{name} must be an array");
 
+    /// <summary>For the fields that restrict a request. A variable without a value must not lift that.</summary>
+    public void RequireNotNull(params string[] names)
+    {
+        foreach (string name in names)
+        {
+            if (_object.TryGetProperty(name, out JsonElement field) && field.ValueKind == JsonValueKind.Null)
+            {
+                throw Error($"'{name}' is null; give it a value, or leave it out");
+            }
+        }
+    }
+
     public IEnumerable<JsonElement> OptionalList(string name) => Find(name) is null ? [] : List(name);
 
     public JsonFields? Object(string name, string[] known) =>

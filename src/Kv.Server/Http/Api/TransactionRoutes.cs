@@ -45,6 +45,7 @@ internal static class TransactionRoutes
     public static async Task CommitAsync(ApiRequest request)
     {
         JsonFields body = await request.JsonAsync("operations", "proofs", "turn");
+        body.RequireNotNull("proofs");
         string[] proofs = [.. body.OptionalList("proofs").Select(proof => body.TextOf(proof, "each of proofs"))];
         Mutation[] operations = [.. body.List("operations").Select(ToMutation)];
         var run = new RoutedTransaction(request.Call, TurnOf(body));
@@ -73,6 +74,7 @@ internal static class TransactionRoutes
     private static ScanShape ToScan(JsonElement element, int index)
     {
         var scan = new JsonFields(element, $"ranges[{index}]", ScanFields);
+        scan.RequireNotNull("prefix");
         KvRange range = (scan.Bytes("prefix"), scan.Bytes("start"), scan.Bytes("end")) switch
         {
             ({ } prefix, null, null) => KvRange.Prefix(prefix.Memory),
