@@ -104,6 +104,11 @@ public sealed class PosixFileSystem : IFileSystem
                 SyncSites.FolderLock);
             return held;
         }
+        catch (StorageException failure) when (failure.IsDiskFull)
+        {
+            // The process id only serves messages, and a full store must hold the lock before it frees its reserve.
+            return held;
+        }
         catch
         {
             held.Dispose();

@@ -31,6 +31,7 @@ public sealed class FileSystemTests
 
         Assert.InRange(count, 100, 2_000);
         await cluster.KillAsync(0);
+        File.WriteAllBytes($"{folder}/LOCK", []);
         (_, _) = await ShortProgram.RunAsync("dd", "if=/dev/urandom", $"of={folder}/foreign", "bs=64k", "conv=fsync");
         cluster.Start(0);
 
