@@ -138,11 +138,12 @@ async function headline() {
   await open("regions");
   kvctl("region", "split", "--key", `a${"é".repeat(60)}`);
   kvctl("region", "split", "--key", "שלום");
-  await see("#region-list", "aé{49}….*שלום");
+  await see("#region-list", "aé{49}…");
   assert.equal(await page.$eval("#region-list code", (key) => getComputedStyle(key).unicodeBidi), "isolate");
   await page.focus("#next");
   await page.keyboard.press("Enter");
   await see("#page", "Page 2 of 2");
+  await see("#region-list", "שלום");
   assert.equal(await page.evaluate(() => document.activeElement.id), "next");
   await signInAndOut();
 }
