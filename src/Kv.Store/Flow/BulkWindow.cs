@@ -6,18 +6,13 @@ namespace Kv.Store.Flow;
 
 internal sealed class BulkWindow
 {
-    /// <summary>So many always pass: one is replicated while the other is applied.</summary>
-    private const int LightCountMax = 2;
-    private const long LightCostMax = 256 * 1024;
-
-    /// <summary>The limit stays while writes take twice as long as under a light load, and so much more.</summary>
-    private const long SlackNanoseconds = 1_000_000;
+    /// <summary>Writes may queue for as long as they take under a light load, and so much more.</summary>
+    private const double SlackMs = 1;
 
     private readonly Queue<PendingWrite> _waiting = new();
     private readonly Queue<(PendingWrite Write, Instant Since, long Cost, bool IsLight)> _flying = new();
+    private readonly DelayWindow _window = new();
     private long _flyingCost;
-    private long _costMax;
-    private long _lightNanoseconds;
 
     public bool IsEmpty => _waiting.Count == 0 && _flying.Count == 0;
 
@@ -37,8 +32,10 @@ internal sealed class BulkWindow
         while (_waiting.TryPeek(out PendingWrite? next))
         {
             long cost = _flyingCost + next.Cost;
-            bool isLight = _flying.Count < LightCountMax || cost <= LightCostMax;
-            if (!isLight && cost > _costMax)
+
+            // Two always pass: one is replicated while the other is applied.
+            bool isLight = _flying.Count < DelayWindow.LightCountMax || cost <= DelayWindow.LightBytesMax;
+            if (!isLight && !_window.Allows(cost, _window.LightMs + SlackMs))
             {
                 return;
             }
@@ -56,12 +53,7 @@ internal sealed class BulkWindow
     private void Land(Instant now)
     {
         (PendingWrite write, Instant since, long cost, bool isLight) = _flying.Dequeue();
-        long nanoseconds = Math.Max(1, now.Nanoseconds - since.Nanoseconds);
-        _lightNanoseconds = isLight ? nanoseconds : Math.Min(_lightNanoseconds, nanoseconds);
-        double growth = Math.Min(2, ((2.0 * _lightNanoseconds) + SlackNanoseconds) / nanoseconds);
-
-        // A quick write under a small load says nothing against a greater limit.
-        _costMax = Math.Max((long)(cost * growth), growth >= 1 ? _costMax : 0);
+        _window.Note(cost, isLight, _flying.Count + 1, (now.Nanoseconds - since.Nanoseconds) / 1e6);
         _flyingCost -= write.Cost;
         MovedAt = now;
     }

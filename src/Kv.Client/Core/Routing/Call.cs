@@ -11,13 +11,8 @@ namespace Kv.Client.Core;
 /// <summary>
 /// One thing to ask of one store at a time, tried until it is answered or no longer wanted. Touched by the pump only.
 /// </summary>
-internal abstract class Call(int costBytes)
+internal abstract class Call(int costBytes) : DeadlineItem<Call>
 {
-    // Links of the list that holds the call; owned by CallList.
-    internal CallList? List;
-    internal Call? PreviousInList;
-    internal Call? NextInList;
-
     /// <summary>Id of the attempt under way; a fresh one per attempt, 0 = none.</summary>
     public ulong RequestId { get; set; }
 
@@ -48,7 +43,7 @@ internal abstract class Call(int costBytes)
     public virtual string? Tenant => null;
 
     /// <summary>The whole time of its operation.</summary>
-    public virtual long TimeoutMs => int.MaxValue;
+    public override long TimeoutMs => int.MaxValue;
 
     public int AttemptCount { get; set; }
 
@@ -88,7 +83,7 @@ internal abstract class Call(int costBytes)
     public abstract bool Wanted { get; }
 
     /// <summary>When the caller's time is over; <see cref="Instant.Never"/> for the client's own lookups.</summary>
-    public abstract Instant Deadline { get; }
+    public abstract override Instant Deadline { get; }
 
     /// <summary>The last error of the route lookup that it waits for; null = none.</summary>
     protected virtual string? LookupError => null;

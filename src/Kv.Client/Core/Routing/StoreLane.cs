@@ -14,7 +14,7 @@ internal sealed class StoreLane(string address)
     /// <summary>Other stores forward a request once they have heard its leader after the client lost it.</summary>
     private const int ForwardingMs = 600;
 
-    private readonly CallList _delayed = new();
+    private readonly IntrusiveList<Call> _delayed = new();
     private Call? _probe;
     private int _failureCount;
     private Instant? _silentAt;
@@ -40,7 +40,7 @@ internal sealed class StoreLane(string address)
     /// <summary>When the oldest of the delayed calls was queued; never = there is none.</summary>
     public Instant DelayedSince { get; private set; } = Instant.Never;
 
-    public CallList Flying { get; } = new();
+    public IntrusiveList<Call> Flying { get; } = new();
 
     /// <summary>Those of <see cref="Flying"/> that wait for a change.</summary>
     public int ParkedCount { get; set; }

@@ -32,14 +32,16 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
 
     /// <summary>Waits for the key's turn.</summary>
     /// <param name="key">As it is stored.</param>
-    /// <param name="timeoutMs">After most of this time, newer callers go first. The wait does not fail.</param>
+    /// <param name="timeoutMs">After most of this time, newer callers go first; long.MaxValue = none.</param>
     /// <param name="cancellationToken">Ends the wait without a turn, and without an exception.</param>
+    /// <exception cref="KvTimeoutException">The turn has not come within the timeout.</exception>
     public async ValueTask<Turn> TakeAsync(ByteString key, long timeoutMs, CancellationToken cancellationToken)
     {
         Turn turn = Join(key, timeoutMs);
         while (turn.HasWaited && !TryStopWaiting(turn, cancellationToken.IsCancellationRequested))
         {
-            await turn.Decided.Task.WaitAsync(stallTime, clock, cancellationToken)
+            double waitMs = Math.Clamp(turn.Deadline.MsSince(Instant.Now(clock)), 1, stallTime.TotalMilliseconds);
+            await turn.Decided.Task.WaitAsync(TimeSpan.FromMilliseconds(waitMs), clock, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -57,8 +59,8 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
                 return line.Holder = new Turn(this, line, now, timeoutMs);
             }
 
-            var turn = new Turn(this, line, now, timeoutMs);
-            turn.Place = line.Waiting.AddLast(turn);
+            var turn = new Turn(this, line, now, timeoutMs) { HasWaited = true };
+            line.Waiting.Enqueue(turn, now);
             return turn;
         }
     }
@@ -70,12 +72,15 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
         {
             // Timers may fire a little early.
             bool isStalled = now.MsSince(turn.Line.MovedAt) >= 0.9 * stallTime.TotalMilliseconds;
-            if (isCancelled || isStalled)
+            bool isLate = turn.List is not null && !isCancelled && !isStalled && turn.Deadline <= now;
+            if (isCancelled || isStalled || isLate)
             {
-                turn.Place!.List?.Remove(turn.Place);
+                turn.List?.Remove(turn);
             }
 
-            return turn.Place!.List is null;
+            return !isLate ? turn.List is null : throw new KvTimeoutException(
+                $"the update of key {KeyText.Of(turn.Line.Key.Span)} waited for {turn.TimeoutMs} ms behind other "
+                    + "updates of this client; nothing was written");
         }
     }
 
@@ -91,17 +96,15 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
                 return;
             }
 
-            if (line.Waiting.First?.Value is not { } oldest)
+            // Those that are left have passed their deadlines, and are about to fail.
+            line.Holder = line.Waiting.Peek(workMs: 0, now);
+            if (line.Holder is null)
             {
-                line.Holder = null;
                 _lines.Remove(line.Key);
                 return;
             }
 
-            // Deadline law: served in their order, all would wait for their whole timeout.
-            bool isShortOfTime = now.MsSince(oldest.Since) > oldest.TimeoutMs / 4 * 3;
-            line.Holder = isShortOfTime ? line.Waiting.Last!.Value : oldest;
-            line.Waiting.Remove(line.Holder.Place!);
+            line.Waiting.Remove(line.Holder);
             line.Holder.Decided.SetResult();
         }
     }
@@ -111,7 +114,7 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
     {
         public ByteString Key => key;
 
-        public LinkedList<Turn> Waiting { get; } = [];
+        public DeadlineQueue<Turn> Waiting { get; } = new();
 
         public Turn? Holder { get; set; }
 
@@ -122,19 +125,18 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
     }
 
     /// <summary>One caller's wait, and then its turn until it is disposed.</summary>
-    internal sealed class Turn(KeyTurns owner, Line line, Instant since, long timeoutMs) : IDisposable
+    internal sealed class Turn(KeyTurns owner, Line line, Instant since, long timeoutMs)
+        : DeadlineItem<Turn>, IDisposable
     {
         public Line Line => line;
 
-        public Instant Since => since;
+        public override Instant Deadline => timeoutMs == long.MaxValue ? Instant.Never : since.PlusMs(timeoutMs);
 
-        public long TimeoutMs => timeoutMs;
+        public override long TimeoutMs => Math.Min(timeoutMs, int.MaxValue);
 
         public TaskCompletionSource Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public LinkedListNode<Turn>? Place { get; set; }
-
-        public bool HasWaited => Place is not null;
+        public bool HasWaited { get; init; }
 
         public void Dispose() => owner.End(this);
     }
