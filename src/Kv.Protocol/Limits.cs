@@ -23,6 +23,9 @@ public sealed record Limits
 
     public const int ValueBytesCeiling = 8 * 1024 * 1024;
 
+    /// <summary>Most keys that a transaction reads or writes, besides the rows that it only scans.</summary>
+    public const int TransactionKeysMax = 10_000;
+
     /// <summary>Most key ranges that a transaction checks.</summary>
     public const int TransactionRangesMax = 100;
 
@@ -48,6 +51,9 @@ public sealed record Limits
 
     /// <summary>Maximum mutations in one write.</summary>
     public int BatchCountMax { get; init; } = 10_000;
+
+    /// <summary>Maximum mutations in one step of a transaction, in which each write may have a check.</summary>
+    public int StepCountMax => (2 * BatchCountMax) + TransactionRangesMax;
 
     /// <summary>Maximum key and value bytes in one write.</summary>
     public int BatchBytesMax { get; init; } = 8 * 1024 * 1024;

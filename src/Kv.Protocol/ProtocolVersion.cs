@@ -11,8 +11,8 @@ public static class ProtocolVersion
     public const uint Oldest = 10;
 
     /// <summary>
-    /// Stores tell a returning store that a recovery has declared it lost, sites serve only as primaries, and a long
-    /// touch replaces a lease.
+    /// Stores tell a returning store that a recovery has declared it lost, sites serve only as primaries, a long
+    /// touch replaces a lease, and a region has room for the intents of a large transaction.
     /// </summary>
     public const uint OneCluster = 11;
 

@@ -117,7 +117,7 @@ public sealed class TransactionTests
         await Assert.ThrowsAsync<KvInvalidRequestException>(() => fake.Client.TransactAsync(
             tx =>
             {
-                for (int i = 0; i <= 1_000; i++)
+                for (int i = 0; i <= 10_000; i++)
                 {
                     tx.Put($"k{i}", "v");
                 }

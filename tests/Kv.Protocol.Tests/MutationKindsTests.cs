@@ -51,4 +51,19 @@ public sealed class MutationKindsTests
         Assert.True(reader.TryRead(out CommandMutation read));
         Assert.Equal((31_536_000_000UL, endsLease), (read.TtlMs, read.EndsLease));
     }
+
+    [Theory]
+    [InlineData("0204", false)]
+    [InlineData("0205", true)]
+    public void Step_CountsWithTheHigherLimitOfMarkedKeys_OnlyInVersion5(string start, bool isRoomy)
+    {
+        // Kind and version; an empty identity; a hold of an empty transaction; one delete of the key 02 01.
+        byte[] command = Convert.FromHexString(
+            start + new string('0', 2 * 19) + "00" + new string('0', 2 * 22) + "00" + "01" + "01" + "020201");
+        var entry = new EntryReader(EntryCodec.EncodeEntry(1, 1, [command]));
+
+        Assert.True(entry.TryRead(out CommandReader reader));
+        Assert.True(reader.TryRead(out CommandMutation read));
+        Assert.Equal((MutationKind.Delete, isRoomy), (read.Kind, reader.IsRoomy));
+    }
 }

@@ -166,15 +166,58 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         };
     }
 
+    private static string Url(string key) => string.Concat(key.Select(one => $"%{(int)one:X2}"));
+
+    private static string Hex(string key) => Url(key).Replace("%", "");
+
+    private static string Bounds((string A, string B) at) =>
+        $"'start':'{Hex(at.A)}','start_encoding':'hex','end':'{Hex(at.B)}','end_encoding':'hex'";
+
+    private static string Holder(string key) =>
+        $"'key':'{Hex(key)}','key_encoding':'hex','owner':'','holder':'{0:x16}'";
+
+    private static Routing.JobHandle Job(string queue) =>
+        new(queue, B($"{queue}#queue/ready/00/{0:x32}"), Revision: 1, IsExcused: false, Mark: 1, new());
+
+    private static string Enqueue(string queue) => $"{{'op':'enqueue','queue':'{queue}','id':'{1:x32}','value':''}}";
+
+    private static IEnumerable<(string Query, string Body, bool Allowed)> ViewCasesOf(ApiRoute route, string user)
+    {
+        bool Views((string A, string B) at) => Has(user, AccessRight.View) && Has(user, AccessRight.Read, at);
+        string view = Routing.ViewHandle.Write([new(1, default, default, new() { Region = new() }, storeIds: [])]);
+        return route.Operation switch
+        {
+            "open_view" => Ranges.Select(at => ("", $"{{{Bounds(at)},'age_ms':1000}}", Views(at))),
+            "read_view" =>
+            [
+                .. Ranges.Select(at => ("", $"{{'view':'{view}',{Bounds(at)}}}", Views(at))),
+                .. Keys.Select(key => ("", $"{{'view':'{view}','key_encoding':'hex','keys':['{Hex(key)}']}}",
+                    Has(user, AccessRight.View) && Has(user, AccessRight.Read, key))),
+            ],
+            _ => [("", $"{{'view':'{view}'}}", Has(user, AccessRight.View))],
+        };
+    }
+
     /// <summary>The query and the body of each case. A route that is not named here fails the test.</summary>
     private static IEnumerable<(string Query, string Body, bool Allowed)> CasesOf(ApiRoute route, string user)
     {
-        static string Url(string key) => string.Concat(key.Select(one => $"%{(int)one:X2}"));
-        static string Hex(string key) => Url(key).Replace("%", "");
         bool Reads(string key) => Has(user, AccessRight.Read, key);
         bool Writes(string key) => Has(user, AccessRight.Write, key);
+        string[] queues = ["A", "a", "b", "d"];
+        bool Works(string queue) => Writes(queue + "#");
         return route.Operation switch
         {
+            "acquire" => Keys.Select(key => ("", $"{{{Holder(key)}}}", Writes(key))),
+            "renew_all" =>
+            [
+                .. from key in Keys
+                   from op in (string[])["renew_lock", "unlock"]
+                   select ("", $"{{'calls':[{{'op':'{op}',{Holder(key)}}}]}}", Writes(key)),
+                .. queues.Select(queue =>
+                    ("", $"{{'calls':[{{'op':'renew_job','job':'{Job(queue)}'}}]}}", Reads(queue + "#"))),
+            ],
+            "poll_jobs" => queues.Select(queue => ("wait_ms=1", $"{{'queue':'{queue}'}}", Works(queue))),
+            "open_view" or "read_view" or "keep_view" or "close_view" => ViewCasesOf(route, user),
             "openapi" or "cluster" => [("", "", Has(user, AccessRight.Any))],
             "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
             "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
@@ -188,25 +231,37 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "multi_get" => Keys.Select(
                 key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
             "batch" =>
-                from key in Keys
-                from op in "'get' 'put','value':'' 'delete' 'sequence'".Split(' ')
-                select ("", $"{{'calls':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
-                    op == "'get'" ? Reads(key) : Writes(key)),
+            [
+                .. from key in Keys
+                   from op in "'get' 'put','value':'' 'delete' 'sequence'".Split(' ')
+                   select ("", $"{{'calls':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
+                       op == "'get'" ? Reads(key) : Writes(key)),
+                .. queues.Select(queue => ("", $"{{'calls':[{Enqueue(queue)}]}}", Works(queue))),
+
+                // These write only if they find their job.
+                .. from queue in queues
+                   from op in "'claim' 'complete' 'fail','error':'' 'expire' 'release' 'postpone'".Split(' ')
+                   select ("", $"{{'calls':[{{'job':'{Job(queue)}','op':{op}}}]}}", Reads(queue + "#")),
+            ],
             "read" =>
             [
                 .. Keys.Select(key => ("", $"{{'key_encoding':'hex','keys':['{Hex(key)}']}}", Reads(key))),
-                .. from at in Ranges
-                   let bounds = $"'start':'{Hex(at.A)}','start_encoding':'hex','end':'{Hex(at.B)}','end_encoding':'hex'"
-                   select ("", $"{{'ranges':[{{{bounds}}}]}}", Has(user, AccessRight.Read, at)),
+                .. Ranges.Select(at => ("", $"{{'ranges':[{{{Bounds(at)}}}]}}", Has(user, AccessRight.Read, at))),
                 .. from key in Keys
                    let turn = new Routing.TransactionTurn(2, 0, 1, [new(B(key), IsShared: true)], IsReserved: false)
                    select ("", $"{{'keys':['a'],'turn':'{turn}'}}", Reads("a") && Reads(key)),
             ],
             "transact" =>
-                from key in Keys
-                from op in "'check','value':'' 'put','value':'' 'append','value':'' 'add' 'delete'".Split(' ')
-                select ("", $"{{'operations':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
-                    op.Contains("check") ? Reads(key) : Writes(key)),
+            [
+                .. from key in Keys
+                   from op in "'check','value':'' 'put','value':'' 'append','value':'' 'add' 'delete'".Split(' ')
+                       .Append("'touch','ttl_ms':3600000")
+                   select ("", $"{{'operations':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
+                       op.Contains("check") ? Reads(key) : Writes(key)),
+                .. from queue in queues
+                   from operation in (string[])[Enqueue(queue), $"{{'op':'complete','job':'{Job(queue)}'}}"]
+                   select ("", $"{{'operations':[{operation}]}}", Works(queue)),
+            ],
             _ => throw new InvalidOperationException($"the model has no rule for {route}"),
         };
     }
@@ -218,9 +273,14 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         {
             using var request = new HttpRequestMessage(new(route.Method), $"{root}{route.Path}?{query}");
             request.Content = new StringContent(body.Replace('\'', '"'));
+            if (route.Operation == "acquire")
+            {
+                request.Headers.Add("Idempotency-Key", $"{Guid.NewGuid()}");
+            }
+
             using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
-            int[] expected = allowed ? [200, 204, 404, 409, 412] : [user is "anonymous" or "wrong" ? 401 : 403];
-            int status = route.Operation == "batch" && response.IsSuccessStatusCode
+            int[] expected = allowed ? [200, 204, 404, 409, 410, 412] : [user is "anonymous" or "wrong" ? 401 : 403];
+            int status = route.Operation is "batch" or "renew_all" && response.IsSuccessStatusCode
                 ? (int?)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["problem"]?["status"] ?? 200
                 : (int)response.StatusCode;
             Assert.True(expected.Contains(status), $"{user} {request} {body}: {response}");

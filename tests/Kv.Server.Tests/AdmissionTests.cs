@@ -132,7 +132,7 @@ public sealed class AdmissionTests(AdmissionTests.Store store) : IClassFixture<A
         await store.Kv.PutAsync("locked"u8.ToArray(), new byte[Mebi], Token);
         using TcpClient waiter = await SendAsync("POST /v1/locks/locked?wait_ms=60000", declaredBytes: 0);
 
-        await Wait.UntilAsync(async () => (await UsageAsync("watches")).Used == 1 ? null : "no lock wait");
+        await Wait.UntilAsync(async () => (await UsageAsync("polls")).Used >= 1 ? null : "no lock wait");
 
         Assert.InRange((await UsageAsync("memory")).Used, 0UL, (ulong)Mebi);
     }

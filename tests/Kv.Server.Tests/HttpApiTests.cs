@@ -387,7 +387,8 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
 
         Assert.Equal(
             ApiRoute.All.Select(route => $"{route.Method} {route.Path}{(route.HasKey ? "{key}" : "")} "
-                + $"{route.Operation} {route.HasBody} {string.Join(',', route.Parameters.Order())}"),
+                + $"{route.Operation}{(route.Body == RouteBody.Form ? "_by_form" : "")} {route.Body != RouteBody.None} "
+                + string.Join(',', route.Parameters.Order())),
             from path in document["paths"]!.AsObject()
             from method in path.Value!.AsObject()
             let names = method.Value!["parameters"]!.AsArray()

@@ -180,7 +180,7 @@ public interface IKvClient
     ValueTask<BatchResult> BatchAsync(WriteBatch batch, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
+    /// Runs a strictly serializable transaction over up to 10,000 keys and 8 MiB, in any regions. The function runs
     /// again after a conflict, so it must have no side effects. If it throws, nothing is written.
     /// </summary>
     /// <typeparam name="T">The type of the result.</typeparam>

@@ -36,6 +36,9 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
     private long _offeredMs;
     private OfferedJob? _suspect;
 
+    /// <summary>The jobs of a gateway's board have none, since a claim reads its job again.</summary>
+    public bool DropsPayloads { get; init; }
+
     public bool IsEmpty
     {
         get
@@ -124,7 +127,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
                 }
                 else if (_own.ContainsKey(change.Key))
                 {
-                    _own[change.Key] = change;
+                    _own[change.Key] = DropsPayloads ? WithoutPayload(change) : change;
                 }
                 else if (change.Kind == KvChangeKind.Delete)
                 {
@@ -227,6 +230,12 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
         }
     }
 
+    private static byte[] HeaderOf(ReadOnlyMemory<byte> value) =>
+        value.Span[..(Protocol.JobFormat.HeaderBytesOf(value.Span) + 1)].ToArray();
+
+    private static KvChange WithoutPayload(KvChange change) =>
+        new() { Kind = change.Kind, Key = change.Key, Value = HeaderOf(change.Value), Revision = change.Revision };
+
     /// <summary>False = the job is delayed, and so are those after it in its lane.</summary>
     private bool Consider(KeyValueEntry row, JobKey key, bool mayOffer)
     {
@@ -250,6 +259,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
             return true;
         }
 
+        row = DropsPayloads ? row with { Value = HeaderOf(row.Value) } : row;
         JobRecord? record = key.Id is null ? null : JobRecord.Parse(row.Value);
         long waitMs = 0;
         bool isExcused = false;
@@ -258,9 +268,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
             SeenClaim seen = SeeClaim(row, record.ClaimMs, _lanes[key.Lane]);
             waitMs = seen.SinceMs + seen.ClaimMs - NowMs;
             isExcused = seen.HasMetOutage;
-            record = isExcused
-                ? record with { Attempts = Math.Max(0, record.Attempts - 1), Claim = null, ClaimMs = 0 }
-                : record.Failed(JobRecord.ExpiredError);
+            record = JobRules.TakeOver(record, isExcused);
         }
 
         if (waitMs <= 0 && _suspect is not null && IsSuspect(record))

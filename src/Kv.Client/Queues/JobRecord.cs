@@ -42,6 +42,15 @@ internal sealed record JobRecord
     public TimeSpan PostponedDelay =>
         TimeSpan.FromSeconds(Math.Min(PostponedSecondsMax, PostponedSecondsMin * Math.Pow(2, Postponed - 1)));
 
+    /// <exception cref="KvInvalidRequestException">The payload is over its limit.</exception>
+    public static JobRecord New(ReadOnlyMemory<byte> payload, string? traceparent) =>
+        payload.Length <= JobFormat.PayloadBytesMax
+            ? new JobRecord { Payload = payload, Traceparent = traceparent }
+            : throw new KvInvalidRequestException(
+                nameof(payload),
+                $"payload: {payload.Length} bytes, and a job has at most {JobFormat.PayloadBytesMax}; store the data "
+                    + "under a key, and enqueue that key");
+
     /// <summary>Null = the value is malformed.</summary>
     public static JobRecord? Parse(ReadOnlyMemory<byte> value)
     {

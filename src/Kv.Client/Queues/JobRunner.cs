@@ -37,20 +37,10 @@ internal sealed class JobRunner(
     /// <summary>A handler is logged when it has run for so many TTLs of its claim, and at each doubling.</summary>
     private const int LongRunTimes = 10;
 
-    /// <summary>
-    /// A crash also ends the jobs beside the one that causes it. So after a crash, a job's last attempt runs alone, and
-    /// only the crash of such an attempt makes a dead letter.
-    /// </summary>
-    public bool WantsAlone(OfferedJob job)
-    {
-        if (job.Record is not { Error: JobRecord.ExpiredError } record || record.Attempts < options.AttemptsMax - 1)
-        {
-            return false;
-        }
+    private readonly JobRules _rules = new(queue.Keys, options, queue.Clock);
 
-        string mark = JobRecord.Parse(job.Row.Value)?.Claim ?? "";
-        return job.IsExcused || !mark.StartsWith(JobRecord.AloneMark, StringComparison.Ordinal);
-    }
+    /// <inheritdoc cref="JobRules.WantsAlone"/>
+    public bool WantsAlone(OfferedJob job) => _rules.WantsAlone(job);
 
     public async Task<JobOutcome> RunAsync(OfferedJob job, JobPlace place, bool isAlone)
     {
@@ -59,12 +49,7 @@ internal sealed class JobRunner(
             return await SetAsideAsync(job).ConfigureAwait(false);
         }
 
-        JobRecord claimed = record with
-        {
-            Attempts = Math.Min(record.Attempts + 1, JobRecord.AttemptsMax),
-            Claim = $"{(isAlone ? JobRecord.AloneMark : "")}{ClientSeed.NextUInt64():x16}",
-            ClaimMs = (int)options.ClaimTimeToLive.TotalMilliseconds,
-        };
+        JobRecord claimed = _rules.Claim(record, ClientSeed.NextUInt64(), isAlone);
         using var claim = new JobClaim(queue, job.Row.Key, claimed.ToBytes(), options.ClaimTimeToLive);
         var attempt = new Attempt(id, claim, place);
         try
@@ -80,7 +65,7 @@ internal sealed class JobRunner(
         }
 
         writes.Report(cause: null);
-        if (record.Attempts >= options.AttemptsMax && !WantsAlone(job))
+        if (_rules.IsExhausted(job))
         {
             return await FailAsync(attempt, record, failure: null, mayBeLast: true).ConfigureAwait(false);
         }
@@ -206,28 +191,22 @@ internal sealed class JobRunner(
         return JobOutcome.Completed;
     }
 
-    /// <summary>The job is as it was before its claim, so a quota never makes it a dead letter.</summary>
     private Task<JobOutcome> PostponeAsync(Attempt attempt, JobRecord unclaimed, Exception rejection)
     {
-        JobRecord postponed = unclaimed with { Postponed = Math.Min(unclaimed.Postponed + 1, JobRecord.AttemptsMax) };
+        JobMove move = _rules.Postpone(attempt.Id, unclaimed);
         log?.LogWarning(
             "job {Id} of {Queue} runs again in {Seconds:F0} s, since {Count} others wait to complete: {Reason}",
-            attempt.Id, queue.Name, postponed.PostponedDelay.TotalSeconds, WaitingJobs.CountMax, rejection.Message);
-        string key = queue.Keys.Delayed(attempt.Id, queue.Clock.GetUtcNow() + postponed.PostponedDelay);
-        return EndAsync(
-            JobOutcome.Postponed, attempt.Place, () => attempt.Claim.TryMoveAsync(key, postponed.ToBytes()));
+            attempt.Id, queue.Name, move.Record.PostponedDelay.TotalSeconds, WaitingJobs.CountMax, rejection.Message);
+        return MoveAsync(attempt, move);
     }
+
+    private Task<JobOutcome> MoveAsync(Attempt attempt, JobMove move) =>
+        EndAsync(move.Outcome, attempt.Place, () => attempt.Claim.TryMoveAsync(move.Key, move.Record.ToBytes()));
 
     private async Task<JobOutcome> FailAsync(Attempt attempt, JobRecord failed, Exception? failure, bool mayBeLast)
     {
-        (string id, JobClaim claim, JobPlace place) = attempt;
-        bool isLast = mayBeLast && failed.Attempts >= options.AttemptsMax;
-        string key = isLast
-            ? queue.Keys.Dead(id)
-            : queue.Keys.Delayed(id, queue.Clock.GetUtcNow() + options.DelayAfter(failed.Attempts));
-        JobOutcome outcome = await EndAsync(
-            isLast ? JobOutcome.Dead : JobOutcome.Retried, place, () => claim.TryMoveAsync(key, failed.ToBytes()))
-            .ConfigureAwait(false);
+        string id = attempt.Id;
+        JobOutcome outcome = await MoveAsync(attempt, _rules.Fail(id, failed, mayBeLast)).ConfigureAwait(false);
         string? reason = outcome == JobOutcome.Lost && failure is null
             ? "the job was canceled, or another worker has taken it"
             : failure?.Message ?? failed.Error;
@@ -241,13 +220,14 @@ internal sealed class JobRunner(
     /// <summary>A malformed job becomes a dead letter with its value unchanged.</summary>
     private async Task<JobOutcome> SetAsideAsync(OfferedJob job)
     {
-        string id = job.Key.Id ?? QueueKeys.NewId(queue.Clock.GetUtcNow());
+        string dead = _rules.SetAside(job.Key);
         using var unchanged = new JobClaim(queue, job.Row.Key, job.Row.Value, options.ClaimTimeToLive);
-        if (!await unchanged.TryMoveAsync(queue.Keys.Dead(id), job.Row.Value).ConfigureAwait(false))
+        if (!await unchanged.TryMoveAsync(dead, job.Row.Value).ConfigureAwait(false))
         {
             return JobOutcome.Missed;
         }
 
+        string id = dead[queue.Keys.Dead("").Length..];
         log?.LogError("job {Id} of {Queue} is a dead letter: {Reason}", id, queue.Name, JobRecord.MalformedError);
         return JobOutcome.Dead;
     }

@@ -15,20 +15,12 @@ public sealed class KvQueue
 
     internal static readonly TimeSpan DelayMax = TimeSpan.FromDays(3_650);
 
-    private const int NameBytesMax = 256;
-
     /// <summary>Names a queue, which needs no creation in the cluster.</summary>
     /// <param name="client">The client.</param>
     /// <param name="name">The name, of 1 to 256 bytes. The queue's keys begin with <c>NAME#queue/</c>.</param>
     public KvQueue(IKvClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
-        if (TextBytes.Of(name, nameof(name)).Length is 0 or > NameBytesMax || name.Contains('#'))
-        {
-            throw new KvInvalidRequestException(
-                nameof(name), $"a queue's name has 1 to {NameBytesMax} bytes, and no #");
-        }
-
         Client = client;
         Name = name;
         Keys = new QueueKeys(name);
@@ -179,23 +171,10 @@ public sealed class KvQueue
 
     private (string Id, KvBytes Key, KvBytes Value) NewJob(KvBytes payload, TimeSpan delay)
     {
-        if (payload.NotNull().Length > PayloadBytesMax)
-        {
-            throw new KvInvalidRequestException(
-                nameof(payload),
-                $"payload: {payload.Length} bytes, and a job has at most {PayloadBytesMax}; store the data under a "
-                    + "key, and enqueue that key");
-        }
-
-        if (delay > DelayMax)
-        {
-            throw new KvInvalidRequestException(nameof(delay), $"delay: {delay}, must be at most {DelayMax.Days} days");
-        }
-
         DateTimeOffset now = Clock.GetUtcNow();
         string id = QueueKeys.NewId(now);
         string? trace = Activity.Current is { IdFormat: ActivityIdFormat.W3C } producer ? producer.Id : null;
-        var record = new JobRecord { Payload = payload.Memory, Traceparent = trace };
-        return (id, delay > TimeSpan.Zero ? Keys.Delayed(id, now + delay) : Keys.Ready(id), record.ToBytes());
+        byte[] value = JobRecord.New(payload.NotNull(), trace).ToBytes();
+        return (id, Keys.OfNewJob(id, now, delay), value);
     }
 }

@@ -19,8 +19,14 @@ internal sealed partial class QueueKeys(string name)
 
     private const int LanesPerKind = 32;
     private const int TimeDigits = 12;
+    private const int NameBytesMax = 256;
 
-    private readonly string _prefix = name + Protocol.JobFormat.Mark;
+    private readonly string _prefix = TextBytes.Of(name, nameof(name)).Length is > 0 and <= NameBytesMax
+        && !name.Contains('#')
+            ? name + Protocol.JobFormat.Mark
+            : throw new KvInvalidRequestException(
+                nameof(name), $"a queue's name has 1 to {NameBytesMax} bytes, and no #");
+
     private readonly int _prefixBytes = TextBytes.Of(name + Protocol.JobFormat.Mark, nameof(name)).Length;
 
     public KvRange All => KvRange.Prefix(_prefix);
@@ -51,6 +57,13 @@ internal sealed partial class QueueKeys(string name)
 
     public string Delayed(string id, DateTimeOffset due) =>
         $"{LanePrefix(LanesPerKind + LaneOf(id))}{MsOf(due.AddTicks(TimeSpan.TicksPerMillisecond - 1)):x12}/{id}";
+
+    /// <exception cref="KvInvalidRequestException">The delay is over its limit.</exception>
+    public string OfNewJob(string id, DateTimeOffset now, TimeSpan delay) =>
+        delay > KvQueue.DelayMax ? throw new KvInvalidRequestException(
+            nameof(delay), $"delay: {delay}, must be at most {KvQueue.DelayMax.Days} days")
+        : delay > TimeSpan.Zero ? Delayed(id, now + delay)
+        : Ready(id);
 
     public string Dead(string id) => $"{_prefix}dead/{id}";
 

@@ -7,7 +7,7 @@ namespace Kv.Client;
 public static partial class KvClientExtensions
 {
     /// <summary>
-    /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
+    /// Runs a strictly serializable transaction over up to 10,000 keys and 8 MiB, in any regions. The function runs
     /// again after a conflict, so it must have no side effects. If it throws, nothing is written.
     /// </summary>
     /// <param name="client">The client.</param>

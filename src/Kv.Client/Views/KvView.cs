@@ -126,12 +126,9 @@ public sealed class KvView : IAsyncDisposable
         await foreach ((ViewPart part, ViewRow row) in ReadAsync(range, sequences: false, cancellationToken)
             .ConfigureAwait(false))
         {
-            // A key that a transaction holds is present although its expiry has passed.
-            ulong leftMicroseconds = row.Expiry - Math.Min(row.Expiry, part.RegionTime);
-            ulong leftMs = row.Expiry > 0 ? Math.Max(1, leftMicroseconds / 1_000) : row.LeaseMs;
             yield return new KeyValueEntry(_prefix.Remove(row.Key.Memory), row.Value.Memory, row.Revision)
             {
-                TimeToLive = Results.ToTimeToLive(leftMs),
+                TimeToLive = Results.ToTimeToLive(part.TtlMsOf(row)),
             };
         }
     }

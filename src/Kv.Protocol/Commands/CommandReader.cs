@@ -42,6 +42,7 @@ public ref struct CommandReader
         if (IsStep)
         {
             Step = EntryCodec.ReadStep(ref _reader, Version);
+            IsRoomy = Version >= EntryCodec.RoomyStepVersion;
             Version = EntryCodec.BodyVersionOf(Version);
         }
 
@@ -56,6 +57,9 @@ public ref struct CommandReader
     public bool IsStep { get; }
 
     public CommandStep Step { get; }
+
+    /// <summary>Whether it is a step of <see cref="EntryCodec.RoomyStepVersion"/>.</summary>
+    public bool IsRoomy { get; }
 
     public OutcomeOptions Options { get; }
 

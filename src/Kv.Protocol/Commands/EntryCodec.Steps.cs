@@ -2,6 +2,7 @@
 // session (16 bytes), sequence and stamp (varints) of the transaction, flags (1 byte: 1 committed), patience in ms
 // (varint), anchor (length-prefixed), spans (length-prefixed), then mutations as in version 3 of writes.
 // Version 4 adds the kinds probe and conclude, and flag 2: the hold stages, and has StagedHolds in the place of spans.
+// Version 5 is the same as 4, but lets the region have more marked keys.
 using System.Buffers;
 using Kv.Base;
 using Kv.Protocol.V1;
@@ -20,6 +21,9 @@ public static partial class EntryCodec
 
     /// <summary>The steps of parallel commits, with the same body.</summary>
     public const byte StagedStepVersion = 4;
+
+    /// <summary>Holds and decisions that count with the higher limit of marked keys.</summary>
+    public const byte RoomyStepVersion = 5;
 
     private const byte Committed = 1;
     private const byte Stages = 2;
@@ -52,12 +56,15 @@ public static partial class EntryCodec
         return output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Changes an encoded step, before it gets any other mark.</summary>
+    public static void MarkRoomy(Span<byte> step) => step[1] = RoomyStepVersion;
+
     /// <summary>The version of the mutations in a step of this version; 0 = this release does not know it.</summary>
     internal static byte BodyVersionOf(byte stepVersion) => stepVersion switch
     {
         StepVersion => ExpiringVersion,
         KeepingStepVersion => KeepingVersion,
-        RangeStepVersion or StagedStepVersion => RangeVersion,
+        RangeStepVersion or StagedStepVersion or RoomyStepVersion => RangeVersion,
         _ => 0,
     };
 

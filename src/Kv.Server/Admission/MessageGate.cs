@@ -266,5 +266,5 @@ internal sealed class MessageGate(string name, MessageShape shape, int messageBy
     /// </summary>
     private static long ItemsMax(CallAdmission admission) => Math.Max(
         admission.Shares.Memory.Limit / MessageCost.RequestItemBytes,
-        (2L * Math.Max(admission.Limits.BatchCountMax, admission.Limits.MultiGetCountMax)) + SmallItemsMax);
+        (2L * Math.Max(admission.Limits.StepCountMax, admission.Limits.MultiGetCountMax)) + SmallItemsMax);
 }

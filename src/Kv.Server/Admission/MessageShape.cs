@@ -78,8 +78,12 @@ internal sealed class MessageShape
             return new ListLimit(type.Fields["keys"], limits.MultiGetCountMax, "limits.multiGetCountMax");
         }
 
-        bool isWrite = type == WriteRequest.Descriptor || type == WriteCommand.Descriptor
-            || type == TransactionStep.Descriptor;
+        if (type == TransactionStep.Descriptor)
+        {
+            return new ListLimit(type.Fields["mutations"], limits.StepCountMax, "limits.batchCountMax");
+        }
+
+        bool isWrite = type == WriteRequest.Descriptor || type == WriteCommand.Descriptor;
         return isWrite ? new ListLimit(type.Fields["mutations"], limits.BatchCountMax, "limits.batchCountMax") : null;
     }
 

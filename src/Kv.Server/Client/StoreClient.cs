@@ -24,7 +24,8 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
 
     public KeyTurns Turns => Client.Turns;
 
-    private KvClient Client => _client is { Fault: null } client ? client : Open();
+    /// <summary>It has every right. After an internal error it stops, and this returns a new one.</summary>
+    public KvClient Client => _client is { Fault: null } client ? client : Open();
 
     /// <summary>How this store calls its own cluster.</summary>
     public static KvClientOptions OptionsOf(ServerOptions options, Func<string>? token) => new()

@@ -259,6 +259,7 @@ internal sealed class ServerProcess : IDisposable
             _access.Token);
         var router = new Router(_client, diagnostics.Requests.Gateway, TimeProvider.System, _readiness)
         {
+            Address = own,
             ClusterId = () => _door.ClusterId,
             Site = () => _serving?.Store.Site,
         };

@@ -25,7 +25,7 @@ internal sealed class HttpEndpoints(
     private const string Pages = "/healthz /readyz /primaryz /status /metrics /dashboard/\n";
 
     /// <summary>A browser lets no page set a header that begins with Sec-, and a plain URL has no headers.</summary>
-    private const string LibraryHeader = "Sec-Kv-Client";
+    public const string LibraryHeader = "Sec-Kv-Client";
 
     private readonly PortGuide _clientPort = PortGuide.OfClientPort(options);
 

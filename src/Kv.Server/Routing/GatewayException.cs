@@ -28,6 +28,7 @@ internal enum Failure
     DiskFull,
     Unsupported,
     Conflict,
+    ViewLost,
 }
 
 /// <summary>
@@ -79,6 +80,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         Failure.TooSlow => (StatusCode.DeadlineExceeded, 408),
         Failure.WrongValue or Failure.Locked => (StatusCode.FailedPrecondition, 409),
         Failure.Conflict => (StatusCode.Aborted, 409),
+        Failure.ViewLost => (StatusCode.FailedPrecondition, 410),
         Failure.ConditionFailed => (StatusCode.FailedPrecondition, 412),
         Failure.TooLarge => (StatusCode.InvalidArgument, 413),
         Failure.FirstSent => (StatusCode.OutOfRange, 422),
@@ -124,6 +126,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         GatewayException own => own,
         KvException { MaybeApplied: true } => new(Failure.InDoubt, cause.Message),
         KvInvalidRequestException or KvSeveralRegionsException => Invalid(cause.Message),
+        KvViewLostException => new(Failure.ViewLost, cause.Message),
         KvValueException => new(Failure.WrongValue, cause.Message),
         KvReadOnlyException own => From(WriteModes.Rejection(cause.Message, own.IsPrimary)),
         { InnerException: KvReadOnlyException inner } => From(WriteModes.Rejection(cause.Message, inner.IsPrimary)),

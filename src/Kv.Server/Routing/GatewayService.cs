@@ -42,16 +42,35 @@ internal sealed class GatewayService(Router router) : Gateway.GatewayBase
         MultiplexRequest request, IServerStreamWriter<MultiplexResponse> responseStream, ServerCallContext context)
     {
         HttpContext http = ((StreamContext)context).Http;
-        var calls = new MultiplexedCalls(
+        var calls = new MultiplexedCalls<Response>(
             router, http, "grpc", router.TimeoutMsOf(context, http), context.CancellationToken);
-        return calls.RunAsync(request.Calls, ready => responseStream.WriteAsync(
+        return calls.RunAsync([.. request.Calls.Select(ToCall)], ready => responseStream.WriteAsync(
             new MultiplexResponse { Results = { ready.Select(ToMessage) } }, context.CancellationToken));
     }
 
-    public static GatewayException RoutingRejection() => GatewayException.Invalid(
+    private static GatewayException RoutingRejection() => GatewayException.Invalid(
         "context and identity are for kv.v1.Kv; here the header idempotency-key makes a retry safe");
 
-    private static MultiplexedResult ToMessage(CallResult result) => result switch
+    private static IndependentCall<Response> ToCall(MultiplexedCall asked) =>
+        new(asked.Get is null ? "write" : "get", async call =>
+        {
+            Response response = await ExecuteAsync(call, asked);
+            return (response, response.CalculateSize());
+        })
+        {
+            IdempotencyKey = asked.IdempotencyKey is "" ? null : asked.IdempotencyKey,
+            FirstSent = asked.FirstSent is "" ? null : asked.FirstSent,
+        };
+
+    private static ValueTask<Response> ExecuteAsync(RoutedCall call, MultiplexedCall asked) => asked switch
+    {
+        { Get: { Context: null } get } => call.GetAsync(UnaryMessages.Of(get)),
+        { Write: { Context: null, Identity: null } write } => call.WriteAsync(write.Mutations),
+        { Get: null, Write: null } => throw GatewayException.Invalid("the call is neither a get nor a write"),
+        _ => throw RoutingRejection(),
+    };
+
+    private static MultiplexedResult ToMessage(CallResult<Response> result) => result switch
     {
         { Failure: { } failure } => new()
         {
@@ -62,8 +81,8 @@ internal sealed class GatewayService(Router router) : Gateway.GatewayBase
                 Trailers = { failure.ToRpc().Trailers.ToDictionary(static one => one.Key, static one => one.Value) },
             },
         },
-        { Response.Get: not null } => new() { Index = (uint)result.Index, Get = UnaryMessages.ToGet(result.Response) },
-        _ => new() { Index = (uint)result.Index, Write = UnaryMessages.ToWrite(result.Response!) },
+        { Result.Get: not null } => new() { Index = (uint)result.Index, Get = UnaryMessages.ToGet(result.Result) },
+        _ => new() { Index = (uint)result.Index, Write = UnaryMessages.ToWrite(result.Result!) },
     };
 
     private async Task<WriteResponse> WriteAsync(

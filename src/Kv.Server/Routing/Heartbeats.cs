@@ -10,6 +10,9 @@ internal sealed class Heartbeats(TimeSpan interval, TimeProvider clock) : IDispo
     private readonly SemaphoreSlim _writing = new(1);
     private long _wroteAt = clock.GetTimestamp();
 
+    /// <summary>The first heartbeat comes after this time, if it is shorter than the interval.</summary>
+    public TimeSpan FirstAfter { get; init; } = TimeSpan.MaxValue;
+
     /// <exception cref="GatewayException">The interval is out of range; 0 = the longest.</exception>
     public static TimeSpan IntervalOf(long milliseconds) => milliseconds switch
     {
@@ -40,9 +43,10 @@ internal sealed class Heartbeats(TimeSpan interval, TimeProvider clock) : IDispo
         Task working = work(stop.Token);
         try
         {
+            TimeSpan silence = FirstAfter < interval ? FirstAfter : interval;
             while (!working.IsCompleted)
             {
-                TimeSpan left = interval - clock.GetElapsedTime(Volatile.Read(ref _wroteAt));
+                TimeSpan left = silence - clock.GetElapsedTime(Volatile.Read(ref _wroteAt));
                 if (left > TimeSpan.Zero)
                 {
                     await working.WaitAsync(left, clock, CancellationToken.None)
@@ -51,6 +55,7 @@ internal sealed class Heartbeats(TimeSpan interval, TimeProvider clock) : IDispo
                 else
                 {
                     await WriteAsync(beat);
+                    silence = interval;
                 }
             }
         }

@@ -1,39 +1,55 @@
 // Owns the independent calls of one request. Each is admitted, checked and counted as if it had come alone (Access,
 // Share and Memory laws), and none waits for another. Once a call has begun, no GatewayException ends the stream: its
 // kind would tell the client that nothing was done.
-using Kv.Protocol.V1;
 using Kv.Server.Admission;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Routing;
 
-/// <summary>The response to one call, or else its failure.</summary>
-internal readonly record struct CallResult(int Index, Response? Response, GatewayException? Failure);
+internal static class MultiplexedCalls
+{
+    public const int CallsMax = 64;
+}
+
+/// <summary>One of the calls of a request.</summary>
+/// <param name="Operation">Its name in metrics.</param>
+/// <param name="Run">Returns its result, and about how many bytes that has.</param>
+internal sealed record IndependentCall<T>(string Operation, Func<RoutedCall, ValueTask<(T Result, long Bytes)>> Run)
+{
+    public string? IdempotencyKey { get; init; }
+
+    public string? FirstSent { get; init; }
+}
+
+/// <summary>The result of one call, or else its failure.</summary>
+internal readonly record struct CallResult<T>(int Index, T? Result, long Bytes, GatewayException? Failure);
 
 /// <param name="router">Of the store.</param>
 /// <param name="http">The request that carries the calls.</param>
 /// <param name="protocol">Its name in metrics.</param>
 /// <param name="timeoutMs">Of each call.</param>
 /// <param name="cancellationToken">Ends all calls.</param>
-internal sealed class MultiplexedCalls(
+internal sealed class MultiplexedCalls<T>(
     Router router, HttpContext http, string protocol, int timeoutMs, CancellationToken cancellationToken)
 {
-    public const int CallsMax = 64;
-
     /// <summary>A message ends with the result that reaches this size.</summary>
     private const int MessageBytesTarget = 256 * 1024;
 
     private readonly PortCall _carrier = PortCall.Of(http);
-    private readonly List<Task<CallResult>> _unsent = [];
+    private readonly List<Task<CallResult<T>>> _unsent = [];
     private PortCall[] _ports = [];
+
+    /// <summary>Whether the calls pass when their tenant's other requests are rejected.</summary>
+    public bool IsUrgent { get; init; }
 
     /// <param name="calls">They run concurrently.</param>
     /// <param name="send">Writes some results as one message.</param>
-    public async Task RunAsync(IList<MultiplexedCall> calls, Func<List<CallResult>, Task> send)
+    public async Task RunAsync(IList<IndependentCall<T>> calls, Func<List<CallResult<T>>, Task> send)
     {
-        if (calls.Count is 0 or > CallsMax)
+        if (calls.Count is 0 or > MultiplexedCalls.CallsMax)
         {
-            throw GatewayException.Invalid($"the message holds {calls.Count} calls, 1 to {CallsMax} are allowed");
+            throw GatewayException.Invalid(
+                $"the message holds {calls.Count} calls, 1 to {MultiplexedCalls.CallsMax} are allowed");
         }
 
         if (http.Request.Headers.ContainsKey("Idempotency-Key") || http.Request.Headers.ContainsKey("Kv-First-Sent"))
@@ -61,45 +77,38 @@ internal sealed class MultiplexedCalls(
         }
     }
 
-    private static ValueTask<Response> ExecuteAsync(RoutedCall call, MultiplexedCall asked) => asked switch
+    private async Task<CallResult<T>> RunOneAsync(IndependentCall<T> asked, int index)
     {
-        { Get: { Context: null } get } => call.GetAsync(Client.UnaryMessages.Of(get)),
-        { Write: { Context: null, Identity: null } write } => call.WriteAsync(write.Mutations),
-        { Get: null, Write: null } => throw GatewayException.Invalid("the call is neither a get nor a write"),
-        _ => throw GatewayService.RoutingRejection(),
-    };
-
-    private async Task<CallResult> RunOneAsync(MultiplexedCall asked, int index)
-    {
-        using var call = new RoutedCall(router, http, protocol, asked.Get is null ? "write" : "get", cancellationToken)
+        using var call = new RoutedCall(router, http, protocol, asked.Operation, cancellationToken)
         {
             Port = _ports[index],
             TimeoutMs = timeoutMs,
-            KeyHeader = asked.IdempotencyKey is "" ? null : asked.IdempotencyKey,
-            FirstSentHeader = asked.FirstSent is "" ? null : asked.FirstSent,
+            KeyHeader = asked.IdempotencyKey,
+            FirstSentHeader = asked.FirstSent,
         };
         try
         {
-            GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes, isUrgent: false));
-            return new CallResult(index, await ExecuteAsync(call, asked), Failure: null);
+            GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes, IsUrgent));
+            (T result, long bytes) = await asked.Run(call);
+            return new CallResult<T>(index, result, bytes, Failure: null);
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
         {
             call.OnFailure(failure);
-            return new CallResult(index, Response: null, failure);
+            return new CallResult<T>(index, Result: default, Bytes: 0, failure);
         }
     }
 
-    private async Task SendReadyAsync(Func<List<CallResult>, Task> send)
+    private async Task SendReadyAsync(Func<List<CallResult<T>>, Task> send)
     {
-        List<CallResult> ready = [];
+        List<CallResult<T>> ready = [];
         long bytes = 0;
         for (int i = _unsent.Count - 1; i >= 0 && bytes < MessageBytesTarget; i--)
         {
             if (_unsent[i].IsCompleted)
             {
                 ready.Add(await _unsent[i]);
-                bytes += ready[^1].Response?.CalculateSize() ?? 0;
+                bytes += ready[^1].Bytes;
                 _unsent.RemoveAt(i);
             }
         }

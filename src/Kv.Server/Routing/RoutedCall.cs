@@ -49,6 +49,9 @@ internal sealed class RoutedCall(
 
     public string? FirstSentHeader { get; init; } = http.Request.Headers["Kv-First-Sent"];
 
+    /// <summary>Stands for a write whose mutations depend on what a copy of the request has read.</summary>
+    public Request? Meaning { get; set; }
+
     public Caller User => Port.User;
 
     /// <summary>A standby, a former primary or a detached copy must not serve it.</summary>
@@ -140,12 +143,20 @@ internal sealed class RoutedCall(
         }
     }
 
+    /// <summary>A request to the stores of a view, which are not found by key.</summary>
+    public ValueTask RunAtStoresAsync(ClientOperation work) => router.Client.RunAsync(work, cancellationToken);
+
+    public Task WatchAsync(
+        WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until) =>
+        WatchAsync(asked, Port.Admission.Shares.Watches, send, until);
+
+    /// <summary>The watch counts in the pool for as long as it runs.</summary>
     public async Task WatchAsync(
-        WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)
+        WatchRequest asked, FairPool pool, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)
     {
         try
         {
-            await RoutedWatch.RunAsync(this, router, asked, send, until);
+            await RoutedWatch.RunAsync(this, router, asked, pool, send, until);
         }
         catch (KvException e) when (IsForMemory(e))
         {
@@ -182,7 +193,7 @@ internal sealed class RoutedCall(
         }
 
         return IdempotencyKey is { } key
-            ? IdempotencyKeys.IdOf(User.Identity.User.Name, key, write, sentMs * 1_000)
+            ? IdempotencyKeys.IdOf(User.Identity.User.Name, key, Meaning ?? write, sentMs * 1_000)
             : null;
     }
 

@@ -19,11 +19,17 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
     public string? Owner { get; private set; }
 
     /// <summary>Always executes: a remembered outcome would promise time that the lease does not have.</summary>
-    public static async Task<bool> RenewAsync(RoutedCall call, ByteString key, ulong token, ulong ttlMs)
+    public static async Task<bool> RenewAsync(RoutedCall call, ByteString key, Expectation own, ulong ttlMs)
     {
-        var touch = new Mutation { Kind = MutationKind.Touch, Key = key, TtlMs = ttlMs };
-        touch.Expected = new Expectation { Revision = token };
+        var touch = new Mutation { Kind = MutationKind.Touch, Key = key, Expected = own, TtlMs = ttlMs };
         return (await call.WriteAsync([touch], mayRepeat: true)).Write.Outcome == WriteOutcome.Applied;
+    }
+
+    /// <summary>False = the lock had expired or was released.</summary>
+    public static async Task<bool> ReleaseAsync(RoutedCall call, ByteString key, Expectation own)
+    {
+        var delete = new Mutation { Kind = MutationKind.CompareAndDelete, Key = key, Expected = own };
+        return (await call.WriteAsync([delete])).Write.Outcome == WriteOutcome.Applied;
     }
 
     /// <summary>Returns the fencing token; null = the lock was not acquired before the patience ended.</summary>
@@ -38,6 +44,7 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
             return earlier;
         }
 
+        await (queue?.ResumeAsync() ?? Task.CompletedTask);
         do
         {
             ByteString? before = queue is null ? null : await queue.FindBeforeAsync();
@@ -93,7 +100,8 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
         }
 
         call.Port.ForgetAll();
-        return isOwn && await RenewAsync(call, put.Key, held.Revision, put.TtlMs) ? held.Revision : null;
+        var own = new Expectation { Revision = held.Revision };
+        return isOwn && await RenewAsync(call, put.Key, own, put.TtlMs) ? held.Revision : null;
     }
 
     /// <summary>Also ends with the patience, and at a new holder, which may be a copy of the request.</summary>
@@ -108,7 +116,9 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
         ByteString end = ByteString.CopyFrom([.. key.Span, 0]);
         var watch = new WatchRequest { StartKey = key, EndKey = end, KeysOnly = true };
         bool isFirst = true;
-        Task watching = call.WatchAsync(watch, OnBatchAsync, ending.Token);
+
+        // It buffers no values for a slow reader, so it costs no more than a poll.
+        Task watching = call.WatchAsync(watch, call.Port.Admission.Shares.Polls, OnBatchAsync, ending.Token);
         try
         {
             await (queue?.RenewDuringAsync(watching) ?? Task.CompletedTask);

@@ -16,6 +16,9 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
     /// <summary>For the caller's next call.</summary>
     public TransactionTurn? Turn { get; private set; } = turn;
 
+    /// <summary>Null = the caller wants no revisions and sums.</summary>
+    public CommitReceipt? Receipt { get; init; }
+
     private long NowMs => call.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     private long WaitedMs => Math.Clamp(NowMs - (Turn?.SinceUnixMs ?? NowMs), 0, RoutedCall.TimeoutMsMax);
@@ -52,7 +55,7 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
     }
 
     /// <summary>Null = a proof does not hold any more, and <see cref="Turn"/> is that of the next run.</summary>
-    public async ValueTask<TransactResponse?> CommitAsync(string[] proofs, Mutation[] operations)
+    public async ValueTask<TransactResponse?> CommitAsync(string[] proofs, CommitSteps steps)
     {
         // The caller's limits count also if the proofs decide the commit by themselves.
         await call.AdmitAsync(new Request { Step = new TransactionStep { Kind = StepKind.Decide } });
@@ -61,7 +64,7 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
         bool hasUsedReservation = false;
         try
         {
-            (List<ByteString> refuted, HashSet<ByteString> unproven) = AddOperations(draft, operations);
+            (List<ByteString> refuted, HashSet<ByteString> unproven) = AddOperations(draft, steps);
             if (refuted.Count > 0)
             {
                 return new TransactResponse { Outcome = WriteOutcome.ConditionFailed, FailedKeys = { refuted } };
@@ -88,7 +91,7 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
         ReservedKey[] keys = draft.KeysToReserve();
         ulong id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
         Turn = new TransactionTurn(
-            (Turn?.Run ?? 1) + 1, Turn?.SinceUnixMs ?? NowMs, id, keys.Length > TransactionTurn.KeysMax ? [] : keys,
+            (Turn?.Run ?? 1) + 1, Turn?.SinceUnixMs ?? NowMs, id, TransactionTurn.CanCarry(keys) ? keys : [],
             IsReserved: false);
         return null;
     }
@@ -98,21 +101,21 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
     /// Returns the keys of such checks that fail, and those of the other checks.
     /// </summary>
     private static (List<ByteString> Refuted, HashSet<ByteString> Unproven) AddOperations(
-        TransactionDraft draft, Mutation[] operations)
+        TransactionDraft draft, CommitSteps steps)
     {
-        Mutation[] checks = [.. operations.TakeWhile(static one => one.Kind == MutationKind.Check)];
-        Mutation[] writes = operations[checks.Length..];
-        if (writes.Any(static one => one.Kind is MutationKind.Check or MutationKind.CheckRange)
+        Mutation[] checks = [.. steps.All.TakeWhile(IsCallersCheck)];
+        Mutation[] writes = [.. steps.All.Skip(checks.Length)];
+        if (writes.Any(one => IsCallersCheck(one) || one.Kind == MutationKind.CheckRange)
             || checks.Any(static check => check.Expected.HasValue))
         {
             throw GatewayException.Invalid(
-                "beside proofs or a turn, checks come before writes, and take revision or absent: use /v1/read in "
-                    + "place of check_range and of a check of a value");
+                "beside proofs, a turn, a touch or a completion, checks come before writes, and take revision or "
+                    + "absent: use /v1/read in place of check_range and of a check of a value");
         }
 
         (Mutation Check, ulong? Proven)[] judged = [.. checks.Select(one => (one, draft.RevisionRead(one.Key)))];
         List<ByteString> refuted = [];
-        HashSet<ByteString> unproven = [];
+        HashSet<ByteString> unproven = new(steps.FinalKeys, SeededKeys.Comparer);
         foreach ((Mutation check, ulong? proven) in judged)
         {
             if ((proven ?? draft.RevisionRead(check.Key) ?? check.Expected.Revision) != check.Expected.Revision)
@@ -128,6 +131,8 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
 
         Array.ForEach(writes, draft.Write);
         return (refuted, unproven);
+
+        bool IsCallersCheck(Mutation one) => one.Kind == MutationKind.Check && !steps.IsOwnCheck(one);
     }
 
     private async ValueTask<TransactResponse> CommitAsync(TransactionDraft draft)
@@ -138,7 +143,7 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
             NeedsIntents = Turn?.Run > TransactionRuns.OneRoundRunsMax,
         };
         (TransactResponse response, Exception? wrongValue) =
-            await call.CommitAsync(draft.ToMutations(), takesKey: true, commitTurn, draft.ExpiringRows);
+            await call.CommitAsync(draft.ToMutations(), takesKey: true, commitTurn, draft.ExpiringRows, Receipt);
         return wrongValue is null ? response : throw wrongValue;
     }
 

@@ -4,6 +4,7 @@ using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 using Kv.Server.Access;
 using Kv.Store.Access;
+using Kv.Store.Sharing;
 
 namespace Kv.Server.Routing;
 
@@ -26,12 +27,12 @@ internal static class RoutedWatch
     }
 
     public static async Task RunAsync(
-        RoutedCall call, Router router, WatchRequest watch, Func<WatchResponse, CancellationToken, Task> send,
-        CancellationToken cancellationToken)
+        RoutedCall call, Router router, WatchRequest watch, FairPool pool,
+        Func<WatchResponse, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         Request asked = await AdmitAsync(call, watch);
         Caller user = call.User;
-        Action? ended = user.BeginWatch(call.Port.Admission.Shares.Watches, out RegionError? limited);
+        Action? ended = user.BeginWatch(pool, out RegionError? limited);
         GatewayException.ThrowIf(limited);
         KvException? stall = null;
         try

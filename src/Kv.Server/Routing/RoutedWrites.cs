@@ -34,9 +34,11 @@ internal static class RoutedWrites
         return WrongValue(response.Write.Outcome) is { } wrong ? throw wrong : response;
     }
 
-    public static async ValueTask<TransactResponse> TransactAsync(this RoutedCall call, IList<Mutation> mutations)
+    public static async ValueTask<TransactResponse> TransactAsync(
+        this RoutedCall call, IList<Mutation> mutations, CommitReceipt? receipt = null)
     {
-        (TransactResponse response, Exception? wrongValue) = await call.CommitAsync(mutations, takesKey: true);
+        (TransactResponse response, Exception? wrongValue) =
+            await call.CommitAsync(mutations, takesKey: true, receipt: receipt);
         return wrongValue is null ? response : throw wrongValue;
     }
 
@@ -46,9 +48,10 @@ internal static class RoutedWrites
     /// <param name="takesKey">Whether the call's idempotency key counts.</param>
     /// <param name="turn">How it waits for contended keys.</param>
     /// <param name="expiringRows">Rows of its ranges that are known to have a TTL.</param>
+    /// <param name="receipt">Gets the revisions and sums, if this copy of the request commits.</param>
     public static async ValueTask<(TransactResponse Response, Exception? WrongValue)> CommitAsync(
         this RoutedCall call, IList<Mutation> mutations, bool takesKey, CommitTurn turn = default,
-        IEnumerable<ByteString>? expiringRows = null)
+        IEnumerable<ByteString>? expiringRows = null, CommitReceipt? receipt = null)
     {
         var request = new Request { Step = new TransactionStep { Kind = StepKind.Decide, Mutations = { mutations } } };
         await call.AdmitAsync(request);
@@ -58,6 +61,7 @@ internal static class RoutedWrites
             Once = once,
             Turn = turn,
             ExpiringRows = expiringRows ?? [],
+            Receipt = receipt,
             TimeoutMs = call.LeftMs,
         };
         try
@@ -76,6 +80,7 @@ internal static class RoutedWrites
                 throw;
             }
 
+            receipt?.BeginAttempt();
             return (ResponseOf(first, mutations), WrongValue(first.Outcome));
         }
 
@@ -84,6 +89,7 @@ internal static class RoutedWrites
             return (new TransactResponse(), null);
         }
 
+        receipt?.BeginAttempt();
         var response = new TransactResponse
         {
             Outcome = commit.Error is null ? WriteOutcome.ConditionFailed : commit.Outcome,

@@ -22,6 +22,11 @@ internal sealed record Router(StoreClient Client, GatewayMetrics Metrics, TimePr
     /// <summary>As this store's replicas know it; null = it has none with keys.</summary>
     public Func<Site?> Site { get; init; } = static () => null;
 
+    /// <summary>This store's client address, as it advertises it.</summary>
+    public string Address { get; init; } = "";
+
+    public JobSearches JobSearches { get; } = new(Client, Clock);
+
     /// <summary>Runs a gRPC call as a routed call.</summary>
     /// <exception cref="GatewayException">It has failed.</exception>
     public async Task<T> RunAsync<T>(string operation, ServerCallContext context, Func<RoutedCall, ValueTask<T>> run)

@@ -14,9 +14,15 @@ namespace Kv.Server.Routing;
 /// <param name="IsReserved">Whether an earlier call has reserved them.</param>
 internal sealed record TransactionTurn(uint Run, long SinceUnixMs, ulong Id, ReservedKey[] Keys, bool IsReserved)
 {
-    public const int KeysMax = CommitOperation.KeysMax + Limits.TransactionRangesMax;
+    private const int KeysMax = CommitOperation.KeysMax;
+
+    /// <summary>A turn travels with each call of its run.</summary>
+    private const int KeyBytesMax = 1 << 20;
 
     private const byte Format = 2;
+
+    public static bool CanCarry(ReservedKey[] keys) =>
+        keys.Length <= KeysMax && keys.Sum(static one => (long)one.Key.Length) <= KeyBytesMax;
 
     /// <exception cref="GatewayException">The text is no turn.</exception>
     public static TransactionTurn Parse(string text) => OpaqueText.Read(text, Format, "turn", static input =>

@@ -15,7 +15,7 @@ internal static class MutationChecks
     /// <summary>Checks a whole write; <paramref name="keys"/> are the internal keys beside its mutations.</summary>
     public static RegionError? Check(WriteCommand write, Limits limits, out List<byte[]> keys, out bool hasRange)
     {
-        RegionError? wrong = CheckAnyKinds(write, limits, out keys, out hasRange);
+        RegionError? wrong = CheckAnyKinds(write, limits, limits.BatchCountMax, out keys, out hasRange);
         return hasRange && write.Mutations.Any(static one => one.Kind == MutationKind.CheckRange)
             ? Errors.Invalid("mutations", "only a transaction can check a range: use Transact")
             : wrong;
@@ -23,7 +23,7 @@ internal static class MutationChecks
 
     /// <summary>The same for the mutations of a transaction's step.</summary>
     public static RegionError? CheckAnyKinds(
-        WriteCommand write, Limits limits, out List<byte[]> keys, out bool hasRange)
+        WriteCommand write, Limits limits, int countMax, out List<byte[]> keys, out bool hasRange)
     {
         keys = [];
         hasRange = false;
@@ -32,10 +32,10 @@ internal static class MutationChecks
             return Errors.Invalid("mutations", "the write holds no mutation");
         }
 
-        if (write.Mutations.Count > limits.BatchCountMax)
+        if (write.Mutations.Count > countMax)
         {
             return Errors.Invalid("mutations",
-                $"the write holds {write.Mutations.Count} mutations, at most {limits.BatchCountMax} are allowed "
+                $"the write holds {write.Mutations.Count} mutations, at most {countMax} are allowed "
                     + "(limits.batchCountMax)");
         }
 

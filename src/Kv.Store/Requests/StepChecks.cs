@@ -9,7 +9,7 @@ namespace Kv.Store.Requests;
 internal static class StepChecks
 {
     /// <summary>Enough for a transaction of the most keys and ranges, each in a region of its own.</summary>
-    private const int SpansMax = 1_000 + Limits.TransactionRangesMax;
+    private const int SpansMax = Limits.TransactionKeysMax + Limits.TransactionRangesMax;
 
     /// <summary>A transaction that lets others wait longer than this has been forgotten by its owner.</summary>
     private const uint PatienceMsMax = 60_000;
@@ -72,6 +72,17 @@ internal static class StepChecks
         return Staged(step, limits) ?? (step.Mutations.Count > 0 ? Mutations(step, limits) : null);
     }
 
+    /// <summary>Apply would never have room for such a step, so it would be retried until its timeout.</summary>
+    public static RegionError? CheckRoom(TransactionStep step, bool isRoomy)
+    {
+        int countMax = isRoomy ? RegionHolds.RoomyMarkedKeysMax : RegionHolds.MarkedKeysMax;
+        string advice = isRoomy ? "" : ", until the cluster's upgrade is finalized";
+        return step.Mutations.Count <= countMax ? null : Errors.Invalid(
+            "mutations",
+            $"the transaction has {step.Mutations.Count} reads and writes in one region, at most {countMax} are "
+                + $"allowed{advice}");
+    }
+
     /// <summary>Views wait for a staged transaction, so a store must be able to probe all of its holds.</summary>
     private static RegionError? Staged(TransactionStep step, Limits limits)
     {
@@ -131,7 +142,8 @@ internal static class StepChecks
                     + $"{RangeCheckLimits.MutationsMax} mutations with them; other ranges need a HOLD step");
         }
 
-        return MutationChecks.CheckAnyKinds(new WriteCommand { Mutations = { step.Mutations } }, limits, out _, out _);
+        var write = new WriteCommand { Mutations = { step.Mutations } };
+        return MutationChecks.CheckAnyKinds(write, limits, limits.StepCountMax, out _, out _);
     }
 
     private static bool MayCheckRanges(IList<Mutation> mutations, int rangeCount) =>

@@ -97,7 +97,9 @@ internal sealed class WriteDoor(
     public RegionError? Step(Request request, IResponseSink sink)
     {
         TransactionStep step = request.Step;
-        if ((StepChecks.Check(step, context.Options.Limits) ?? staging.WhyNot(step)) is { } wrong)
+        bool isRoomy = step.Mutations.Count > 0 && context.Protocol.Current >= ProtocolVersion.OneCluster;
+        if ((StepChecks.Check(step, context.Options.Limits) ?? StepChecks.CheckRoom(step, isRoomy)
+            ?? staging.WhyNot(step)) is { } wrong)
         {
             return wrong;
         }
@@ -143,6 +145,11 @@ internal sealed class WriteDoor(
         OutcomeOptions options = OptionsOf(transaction?.Session);
         CommandStep command = CommandOf(step, transaction ?? TransactionOf(identity), options);
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, logged);
+        if (isRoomy)
+        {
+            EntryCodec.MarkRoomy(encoded);
+        }
+
         if (step is { Kind: StepKind.Hold or StepKind.Decide, Identity: not null })
         {
             options |= ShortenedOutcome(step.Identity, logged);

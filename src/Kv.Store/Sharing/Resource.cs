@@ -12,7 +12,7 @@ public enum Resource
     /// <summary>Long polls, one per watch and region.</summary>
     Polls,
 
-    /// <summary>Watches and lock waits that this store routes.</summary>
+    /// <summary>Watches that this store routes, and the queues whose workers wait here.</summary>
     Watches,
 
     Views,

@@ -40,7 +40,7 @@ public sealed class Shares(StoreOptions options, TimeProvider clock)
     public FairPool Watches { get; } = new(
         Resource.Watches,
         options.RoutedWatchesMax,
-        $"the {options.RoutedWatchesMax} watches and lock waits (memory.bytesMax)",
+        $"the {options.RoutedWatchesMax} watches and polled queues (memory.bytesMax)",
         clock)
     {
         RetryAfterMs = LongLivedRetryMs,

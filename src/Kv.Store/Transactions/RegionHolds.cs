@@ -15,6 +15,9 @@ internal sealed partial class RegionHolds(RegionApplier owner)
     /// <summary>Most keys of a region that transactions have marked at a time; further ones wait.</summary>
     public const int MarkedKeysMax = 10_000;
 
+    /// <summary>The same for the steps of <see cref="EntryCodec.RoomyStepVersion"/>.</summary>
+    public const int RoomyMarkedKeysMax = 40_000;
+
     // Null = the region has had none since this peer was loaded.
     private HoldTable? _marks;
     private bool _marksChanged;
@@ -204,7 +207,7 @@ internal sealed partial class RegionHolds(RegionApplier owner)
             added += mutation.Kind == MutationKind.CheckRange ? 1 : 0;
         }
 
-        return (command.MutationCount > 0 && keyCount > MarkedKeysMax)
+        return (command.MutationCount > 0 && keyCount > (command.IsRoomy ? RoomyMarkedKeysMax : MarkedKeysMax))
             || (added > 0 && added + _marks?.Ranges.Count > RangeIntent.CountMax);
     }
 

@@ -190,13 +190,13 @@ public abstract partial class ClientConformance
     public async Task ScannedRowsWithATtl_CountAsKeys()
     {
         var rows = new WriteBatch();
-        Enumerable.Range(0, 1_000).ToList().ForEach(i => rows.Put($"t{i:000}", "", Hour));
+        Enumerable.Range(0, 10_000).ToList().ForEach(i => rows.Put($"t{i:0000}", "", Hour));
         await Kv.BatchAsync(rows, Ct);
 
-        await ScanAndPutAsync([new("t000", "t999")]);
+        await ScanAndPutAsync([new("t0000", "t9999")]);
         Exception error = await Assert.ThrowsAsync<KvInvalidRequestException>(() => ScanAndPutAsync([new("t", "u")]));
 
-        Assert.Contains("1001 keys, the limit is 1000; rows of ranges count if they have a TTL", error.Message);
+        Assert.Contains("10001 keys, the limit is 10000; rows of ranges count if they have a TTL", error.Message);
     }
 
     private static string KeysOf(IEnumerable<KeyValueEntry> rows) => string.Join(' ', rows.Select(row => row.KeyText));

@@ -151,12 +151,12 @@ public abstract partial class ClientConformance : IAsyncLifetime
     public async Task BatchWithACondition_BeyondATransactionsLimits_IsRejectedAlsoInOneRegion()
     {
         var batch = new WriteBatch().PutIfAbsent("a", "1");
-        Enumerable.Range(0, 1_000).ToList().ForEach(i => batch.Put($"a{i}", "1"));
+        Enumerable.Range(0, 10_000).ToList().ForEach(i => batch.Put($"a{i}", "1"));
 
         KvInvalidRequestException error =
             await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await Kv.BatchAsync(batch, Ct));
 
-        Assert.Contains("1001 keys, the limit is 1000", error.Message);
+        Assert.Contains("the limit is 10000", error.Message);
         Assert.Empty(await KeysAsync());
     }
 

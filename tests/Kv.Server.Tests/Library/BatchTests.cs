@@ -52,14 +52,17 @@ public sealed class BatchTests(LibraryStore store) : IClassFixture<LibraryStore>
     [InlineData("{'op':'get','key':'k','if':{'absent':true}}", "'if' is not one of")]
     [InlineData("{'op':'touch','key':'k','ttl_ms':1}", "a touch needs")]
     [InlineData("{'op':'delete','key':'k','idempotency_key':''}", "is empty")]
+    [InlineData("{'op':'delete','key':'k','if':null}", "'if' is null")]
     [InlineData("{'op':'erase','key':'k'}", "op must be")]
-    public async Task MalformedCall_RejectsTheWholeBatch(string call, string cause)
+    public async Task MalformedCall_FailsAlone(string call, string cause)
     {
-        (int status, JsonNode[] lines) =
-            await store.PostAsync("batch", $"{{'calls':[{{'op':'put','key':'never','value':''}},{call}]}}");
+        await store.Kv.PutAsync("k", "kept", Token);
 
-        Assert.Equal((400, false), (status, await store.Kv.ExistsAsync("never", Token)));
-        Assert.Contains(cause, $"{lines[0]["detail"]}");
+        (_, JsonNode[] lines) = await store.PostAsync("batch", $"{{'calls':[{{'op':'get','key':'nowhere'}},{call}]}}");
+
+        Assert.Contains(cause, $"{lines.Single(line => (int)line["index"]! == 1)["problem"]!["detail"]}");
+        Assert.Null(lines.Single(line => (int)line["index"]! == 0)["problem"]);
+        Assert.Equal("kept", await store.Kv.GetTextAsync("k", Token));
     }
 
     private static JsonNode WithoutRevisions(JsonNode line)

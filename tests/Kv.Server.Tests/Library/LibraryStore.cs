@@ -27,7 +27,8 @@ public sealed class LibraryStore : IAsyncLifetime
     public async Task<(int Status, JsonNode[] Lines)> PostAsync(
         string route, string body, string? idempotencyKey = null)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"{route}?timeout_ms=60000");
+        string target = $"{route}{(route.Contains('?') ? '&' : '?')}timeout_ms=60000";
+        using var request = new HttpRequestMessage(HttpMethod.Post, target);
         request.Content = new StringContent(body.Replace('\'', '"'));
         if (idempotencyKey is not null)
         {
@@ -39,6 +40,10 @@ public sealed class LibraryStore : IAsyncLifetime
             (await response.Content.ReadAsStringAsync(Token)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return ((int)response.StatusCode, [.. lines.Select(static line => JsonNode.Parse(line)!)]);
     }
+
+    /// <summary>Returns the only line of the response.</summary>
+    public async Task<JsonNode> CallAsync(string route, string body, string? idempotencyKey = null) =>
+        (await PostAsync(route, body, idempotencyKey)).Lines.SingleOrDefault() ?? new JsonObject();
 
     public async ValueTask DisposeAsync()
     {

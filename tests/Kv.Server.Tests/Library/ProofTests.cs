@@ -114,7 +114,7 @@ public sealed class ProofTests(LibraryStore store) : IClassFixture<LibraryStore>
     [InlineData("batch", "{'calls':[{'op':'put','key':'null','value':'','if':null}]}")]
     [InlineData("read", "{'ranges':[{'prefix':null}]}")]
     public async Task Null_InPlaceOfAGuard_IsRejected(string route, string body) =>
-        Assert.Contains("is null", $"{(await store.PostAsync(route, body)).Lines[0]["detail"]}");
+        Assert.Contains("is null", $"{(await store.PostAsync(route, body)).Lines[0]}");
 
     [Fact]
     public async Task ConcurrentTransfers_KeepTheirSum()

@@ -340,6 +340,7 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
             {
                 Span = commit.Span,
                 IsDelayed = isDelayed,
+                Receipt = committed ? commit.Receipt : null,
             });
         }
     }

@@ -10,10 +10,10 @@ namespace Kv.Client.Core;
 internal sealed class CommitOperation : RegionOperation
 {
     /// <summary>Most keys of a transaction.</summary>
-    public const int KeysMax = 1_000;
+    public const int KeysMax = Limits.TransactionKeysMax;
 
     /// <summary>Most key and value bytes of a transaction.</summary>
-    public const int BytesMax = 4 * 1024 * 1024;
+    public const int BytesMax = 8 * 1024 * 1024;
 
     private const int PatienceMs = 1_000;
     private const int PatienceMsMax = 10_000;
@@ -73,6 +73,9 @@ internal sealed class CommitOperation : RegionOperation
     /// <summary>Rows of its ranges that are known to have a TTL. Others cost an attempt.</summary>
     internal IEnumerable<ByteString> ExpiringRows { get; init; } = [];
 
+    /// <summary>Null = the caller only wants to know whether it has committed.</summary>
+    internal CommitReceipt? Receipt { get; init; }
+
     /// <summary>That of the last attempt; null = none has begun.</summary>
     internal CommitPath? Path { get; private set; }
 
@@ -120,7 +123,7 @@ internal sealed class CommitOperation : RegionOperation
         }
 
         // A client that commits one transaction after another will soon send requests that the cleanup can join.
-        _delaysSettling = pump.Abandoned.SettlingCount > 0 && Turn.Reservation == 0;
+        _delaysSettling = pump.Abandoned.SettlingCount > 0 && Turn.Reservation == 0 && Receipt is null;
         _needsIntents = Turn.NeedsIntents;
         _outages = new RegionOutages(pump);
         pump.DispatchSoon(NewAttempt(pump));
@@ -284,6 +287,7 @@ internal sealed class CommitOperation : RegionOperation
     private RegionCall NewAttempt(ClientPump pump)
     {
         DetachCalls();
+        Receipt?.BeginAttempt();
         _attempt = new CommitAttempt(pump, this, _mutations);
         return _attempt.NewStart();
     }
@@ -310,6 +314,7 @@ internal sealed class CommitOperation : RegionOperation
             HasIdempotencyKey = Once is not null,
             LeaderDeclinesRanges = _needsIntents,
             IsRetry = _isRetry || Turn.Reservation != 0,
+            NeedsReceipt = Receipt is not null,
             IsBusy = !pump.Parallel.IsWorthwhile(pump.Now, pump.OutstandingCount - pump.Abandoned.SettlingCount),
         });
         int patienceMs = ChoosePatienceMs(Math.Max(pump.FarthestMs, pump.Parallel.WriteMs / 2));
@@ -346,6 +351,7 @@ internal sealed class CommitOperation : RegionOperation
     {
         _delaysSettling &= response.WaitedMs == 0;
         _waitedForKeysMs += response.WaitedMs;
+        Receipt?.OnApplied([.. _mutations.Of(call)], response.Write, _attempt.Phase == CommitPhase.Deciding);
         if (_attempt.Phase == CommitPhase.Holding)
         {
             pump.Parallel.OnHeld(response, _attempt.IsParallel, pump.Now.MsSince(call.SentAt));

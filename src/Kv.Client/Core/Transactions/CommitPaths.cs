@@ -35,10 +35,11 @@ internal enum CommitPath
 /// <param name="LeaderDeclinesRanges">A leader has declined to check its ranges, or it runs a third time.</param>
 /// <param name="IsRetry">An earlier attempt or run of it has failed.</param>
 /// <param name="IsBusy">Client or stores are busy, keys are contended, or the client has sent no Hold yet.</param>
+/// <param name="NeedsReceipt">Its caller wants the revisions of its writes.</param>
 internal readonly record struct CommitFacts(
     bool Writes, int RangeCount = 0, bool IsOneRead = false, bool ReadAbsentKey = false, bool IsSentAsChecks = false,
     int RegionCount = 0, int MutationCount = 0, bool HasIdempotencyKey = false, bool EndsWithRange = false,
-    bool LeaderDeclinesRanges = false, bool IsRetry = false, bool IsBusy = false);
+    bool LeaderDeclinesRanges = false, bool IsRetry = false, bool IsBusy = false, bool NeedsReceipt = false);
 
 internal static class CommitPaths
 {
@@ -74,5 +75,5 @@ internal static class CommitPaths
     /// <summary>Up to 8 regions. Their intents alone have to decide the transaction.</summary>
     private static bool MayBeParallel(CommitFacts facts) =>
         facts is { Writes: true, RangeCount: 0, HasIdempotencyKey: false, IsRetry: false, IsBusy: false }
-        && facts.RegionCount is > 1 and <= StagedHolds.CountMax;
+        && facts is { NeedsReceipt: false, RegionCount: > 1 and <= StagedHolds.CountMax };
 }

@@ -42,6 +42,17 @@ internal sealed class SettleOperation : RegionOperation
         }
     }
 
+    /// <summary>Learns the revision of each span.</summary>
+    public CommitReceipt? Receipt
+    {
+        get;
+        init
+        {
+            field = value;
+            value?.BeginResolving();
+        }
+    }
+
     internal override bool IsUrgent => true;
 
     internal override string Kind => "settle";
@@ -94,9 +105,13 @@ internal sealed class SettleOperation : RegionOperation
         if (call == _forget)
         {
             pump.Finish(this, error: null);
+            return true;
         }
-        else if (--_unsettled == 0)
+
+        Receipt?.OnResolved(_spans[call.First], response.Write.Revision);
+        if (--_unsettled == 0)
         {
+            Receipt?.EndResolving();
             AfterAll(pump);
         }
 
@@ -110,6 +125,7 @@ internal sealed class SettleOperation : RegionOperation
     {
         _calls.ForEach(static call => call.Detach());
         _forget?.Detach();
+        Receipt?.EndResolving();
     }
 
     internal override bool Wants(Call call) => base.Wants(call) && !((RegionCall)call).IsSettled;

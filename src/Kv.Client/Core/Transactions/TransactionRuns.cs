@@ -247,7 +247,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 
     private async ValueTask ReserveAsync(ReservedKey[] keys)
     {
-        if (keys.Length is > 0 and <= CommitOperation.KeysMax + Protocol.Limits.TransactionRangesMax)
+        if (keys.Length is > 0 and <= CommitOperation.KeysMax)
         {
             ulong id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
             var reserve = new ReserveOperation(keys, id, ReservationAction.Reserve)

@@ -8,8 +8,8 @@ internal static class ViewOpener
     /// <summary>Regions that are opened side by side when each has a moment of its own.</summary>
     private const int OpeningsMax = 16;
 
-    private const int PauseMsMax = 10_000;
-    private const int AgeSecondsMax = 7 * 24 * 3_600;
+    public const int PauseMsMax = 10_000;
+    public const int AgeSecondsMax = 7 * 24 * 3_600;
 
     /// <summary>All parts of a view are of one site.</summary>
     public static async Task<KvView> OpenAsync(

@@ -52,4 +52,12 @@ internal sealed class ViewPart
 
     /// <summary>Those that may have it still, in the order in which they are asked next. The pump's.</summary>
     internal List<ulong> Left { get; }
+
+    /// <summary>The TTL that the row had left when the view was opened; 0 = none.</summary>
+    internal ulong TtlMsOf(ViewRow row)
+    {
+        // A key that a transaction holds is present although its expiry has passed.
+        ulong leftMicroseconds = row.Expiry - Math.Min(row.Expiry, RegionTime);
+        return row.Expiry > 0 ? Math.Max(1, leftMicroseconds / 1_000) : row.LeaseMs;
+    }
 }

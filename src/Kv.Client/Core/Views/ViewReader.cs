@@ -26,7 +26,9 @@ internal sealed class ViewReader(
 
     public IReadOnlyList<ViewPart> Parts => parts;
 
-    public KvCursor Cursor => field ??= new KvCursor(
+    public KvCursor Cursor => field ??= CursorOf(parts);
+
+    public static KvCursor CursorOf(IReadOnlyList<ViewPart> parts) => new(
         parts.Select(static part => part.ClusterId).FirstOrDefault(),
         parts.Aggregate(RevisionMap.Zero, static (map, part) => map.With(KeysOf(part), part.Revision)));
 
@@ -176,9 +178,10 @@ internal sealed class ViewReader(
         }
     }
 
-    private static KeyInterval KeysOf(ViewPart part) => KeyInterval.Of(part.Start.Span, part.End.Span);
+    public static KeyInterval KeysOf(ViewPart part) => KeyInterval.Of(part.Start.Span, part.End.Span);
 
-    private static ByteString[] TakePage(ByteString[] sorted, int first, KeyInterval inside)
+    /// <summary>The next keys that one request to a region can list.</summary>
+    public static ByteString[] TakePage(ByteString[] sorted, int first, KeyInterval inside)
     {
         int end = first;
         int bytes = 0;

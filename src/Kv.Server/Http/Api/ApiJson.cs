@@ -32,31 +32,56 @@ internal static class ApiJson
         target.Write("\n"u8);
     }
 
-    public static Task RespondAsync(
-        this HttpContext http, Action<Utf8JsonWriter> fields, string type = "application/json")
-    {
-        var body = new ArrayBufferWriter<byte>();
-        Write(body, fields);
-        return http.RespondAsync(body.WrittenMemory, type);
-    }
+    public static Task RespondAsync(this HttpContext http, Action<Utf8JsonWriter> fields) =>
+        http.BetweenHeartbeatsAsync(() => SendAsync(http, fields, "application/json"));
 
     public static Task RespondAsync(this HttpContext http, ReadOnlyMemory<byte> body, string type)
     {
-        (http.Response.ContentType, http.Response.ContentLength) = (type, body.Length);
+        if (!http.Response.HasStarted)
+        {
+            (http.Response.ContentType, http.Response.ContentLength) = (type, body.Length);
+        }
+
         return PortCall.Of(http).AwaitClientAsync(http.Response.Body.WriteAsync(body, CancellationToken.None)).AsTask();
     }
 
-    /// <summary>Responds with problem details (RFC 9457).</summary>
-    public static Task FailAsync(this HttpContext http, GatewayException failure, Action<Utf8JsonWriter>? more = null)
+    /// <summary>Responds with 204, or after a heartbeat with an empty object.</summary>
+    public static Task RespondEmptyAsync(this HttpContext http) => http.BetweenHeartbeatsAsync(() =>
     {
-        IHeaderDictionary headers = http.Response.Headers;
-        int status = http.Response.StatusCode = failure.Status.Http;
-        headers.WWWAuthenticate = status == 401 ? "Bearer" : null;
-        headers.RetryAfter = status is 429 or 503 ? $"{(failure.RetryAfterMs / 1_000) + 1}" : null;
-        headers[GatewayException.ReadOnlyHeader] = failure.IsReadOnly ? "true" : null;
-        headers[GatewayException.NotPrimaryHeader] = failure.IsNotPrimary ? "true" : null;
-        headers["Kv-Time"] = failure.UnixMs > 0 ? $"{failure.UnixMs}" : null;
-        return http.RespondAsync(Problem(failure) + more, "application/problem+json");
+        if (http.Response.HasStarted)
+        {
+            return SendAsync(http, static _ => { }, "");
+        }
+
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
+    });
+
+    /// <summary>Responds with problem details (RFC 9457). In a stream of lines, they are the field problem.</summary>
+    public static Task FailAsync(
+        this HttpContext http, GatewayException failure, Action<Utf8JsonWriter>? more = null) =>
+        http.BetweenHeartbeatsAsync(() =>
+        {
+            if (http.Response.HasStarted)
+            {
+                return SendAsync(http, json => json.WriteObject("problem", Problem(failure) + more), "");
+            }
+
+            IHeaderDictionary headers = http.Response.Headers;
+            int status = http.Response.StatusCode = failure.Status.Http;
+            headers.WWWAuthenticate = status == 401 ? "Bearer" : null;
+            headers.RetryAfter = status is 429 or 503 ? $"{(failure.RetryAfterMs / 1_000) + 1}" : null;
+            headers[GatewayException.ReadOnlyHeader] = failure.IsReadOnly ? "true" : null;
+            headers[GatewayException.NotPrimaryHeader] = failure.IsNotPrimary ? "true" : null;
+            headers["Kv-Time"] = failure.UnixMs > 0 ? $"{failure.UnixMs}" : null;
+            return SendAsync(http, Problem(failure) + more, "application/problem+json");
+        });
+
+    public static void WriteObject(this Utf8JsonWriter json, string name, Action<Utf8JsonWriter> fields)
+    {
+        json.WriteStartObject(name);
+        fields(json);
+        json.WriteEndObject();
     }
 
     public static Action<Utf8JsonWriter> Problem(GatewayException failure) => json =>
@@ -82,6 +107,11 @@ internal static class ApiJson
         if (failure.UnixMs > 0)
         {
             json.WriteNumber("cluster_unix_ms", failure.UnixMs);
+        }
+
+        if (failure.OwnCluster != 0)
+        {
+            json.WriteString("cluster", new Base.ClusterId(failure.OwnCluster).ToString());
         }
     };
 
@@ -153,5 +183,12 @@ internal static class ApiJson
         {
             json.WriteNumber("ttl_ms", ttlMs);
         }
+    }
+
+    private static Task SendAsync(HttpContext http, Action<Utf8JsonWriter> fields, string type)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        Write(body, fields);
+        return http.RespondAsync(body.WrittenMemory, type);
     }
 }

@@ -19,8 +19,13 @@ namespace Kv.Server.Http.Api;
 
 internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Router router, Limits limits)
 {
-    /// <summary>The largest transaction fits in base64.</summary>
     private const int JsonBytesMax = 8 << 20;
+
+    /// <summary>The largest transaction fits in base64, with its proofs and its turn.</summary>
+    private const int CommitBytesMax = 20 << 20;
+
+    /// <summary>The longest cursor fits.</summary>
+    private const int FormBytesMax = 9 << 20;
 
     private readonly Dictionary<string, ByteString> _query = [];
 
@@ -34,12 +39,47 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
 
     public ByteString Key { get; private set; } = ByteString.Empty;
 
+    public int WaitMs => (int)(Number("wait_ms", 0, RoutedCall.TimeoutMsMax) ?? 0);
+
     public KeyInterval Range => Bytes("prefix") is not { } prefix
         ? new KeyInterval(Bytes("start") ?? ByteString.Empty, Bytes("end") ?? ByteString.Empty)
         : (Bytes("start") ?? Bytes("end")) is null ? KeyInterval.Of(prefix.Span, KeyOrder.PrefixEnd(prefix.Span))
         : throw GatewayException.Invalid("give either prefix, or start and end");
 
-    public void Parse(ApiRoute route, string path, string query)
+    /// <summary>The body as it was sent, once it is read as JSON.</summary>
+    public ReadOnlyMemory<byte> Body { get; private set; }
+
+    public async ValueTask ParseAsync(ApiRoute route, string path, string query)
+    {
+        if (route.Body == RouteBody.Form)
+        {
+            query += "&" + Encoding.UTF8.GetString((await BodyAsync(FormBytesMax, "a form", ApiRoute.JsonCopies)).Span);
+        }
+
+        Parse(route, path, query);
+        if (route.Body == RouteBody.None)
+        {
+            await RequireNoBodyAsync();
+        }
+    }
+
+    /// <summary>Ends when the caller has gone, or has waited for wait_ms.</summary>
+    public CancellationTokenSource NewPatience()
+    {
+        var patience = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        if (WaitMs == 0)
+        {
+            patience.Cancel();
+        }
+        else
+        {
+            patience.CancelAfter(WaitMs);
+        }
+
+        return patience;
+    }
+
+    private void Parse(ApiRoute route, string path, string query)
     {
         foreach (string pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
@@ -84,9 +124,15 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
         UnsafeByteOperations.UnsafeWrap(
             await BodyAsync(limits.ValueBytesMax, "limits.valueBytesMax", MessageCost.RequestCopies));
 
-    public async ValueTask<JsonFields> JsonAsync(params string[] fields)
+    public ValueTask<JsonFields> JsonAsync(params string[] fields) => JsonAsync(JsonBytesMax, fields);
+
+    public ValueTask<JsonFields> CommitJsonAsync(params string[] fields) => JsonAsync(CommitBytesMax, fields);
+
+    private async ValueTask<JsonFields> JsonAsync(int bytesMax, string[] fields)
     {
-        ReadOnlyMemory<byte> body = await BodyAsync(JsonBytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
+        // The largest value fits in base64, and again as a condition.
+        bytesMax = Math.Max(bytesMax, 3 * limits.ValueBytesMax);
+        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
         if (body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
         {
             await call.Port.WaitForTurnAsync();
@@ -96,7 +142,7 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     }
 
     /// <summary>A body that the route would ignore is an error. An empty chunked one is none.</summary>
-    public async ValueTask RequireNoBodyAsync()
+    private async ValueTask RequireNoBodyAsync()
     {
         bool hasBody = http.Request.ContentLength > 0;
         if (!hasBody && http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody)

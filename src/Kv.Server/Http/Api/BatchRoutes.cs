@@ -22,6 +22,7 @@ internal static class BatchRoutes
         var whole = new ScanOptions { Start = start.Memory, End = end.Memory, Reverse = reverse };
         ScanOptions? rest = PageToken.Continue(
             whole with { Prefix = prefix.Memory, Delimiter = delimiter.Memory }, request.Text("continuation"));
+        int limit = (int)(request.Number("limit", 1, RowsMax) ?? RowsDefault);
         ScanResponse page = rest is null ? new() : await request.Call.ScanAsync(new ScanRequest
         {
             StartKey = ByteString.CopyFrom(rest.Start.Span),
@@ -30,8 +31,14 @@ internal static class BatchRoutes
             KeysOnly = keysOnly,
             Delimiter = delimiter,
             PrefixBytes = (uint)prefix.Length,
-            Limit = (uint)(request.Number("limit", 1, RowsMax) ?? RowsDefault),
+            Limit = (uint)(request.Flag("look_ahead") ? limit + 1 : limit),
         });
+        if (page.Rows.Count > limit)
+        {
+            page.Rows.RemoveAt(limit);
+            page.More = true;
+        }
+
         await request.Http.RespondAsync(json =>
         {
             json.WriteRows(page.Rows, keysOnly);
@@ -62,8 +69,13 @@ internal static class BatchRoutes
 
     public static async Task MultiGetAsync(ApiRequest request)
     {
-        JsonFields body = await request.JsonAsync("keys", "key_encoding");
+        JsonFields body = await request.JsonAsync("keys", "key_encoding", "max_staleness_ms");
         var asked = new MultiGetRequest { Keys = { body.List("keys").Select(key => body.Decode(key, "key")) } };
+        if (body.Number("max_staleness_ms", 0) is { } staleness)
+        {
+            (asked.Mode, asked.MaxStalenessMs) = (ReadMode.ReadIndex, uint.CreateSaturating(staleness));
+        }
+
         MultiGetResponse read = await request.Call.MultiGetAsync(asked);
         await request.Http.RespondAsync(json =>
         {

@@ -16,6 +16,7 @@ internal static class ClusterRoute
         await request.Http.RespondAsync(json =>
         {
             json.WriteString("id", new ClusterId(request.Router.ClusterId()).ToString());
+            json.WriteString("address", request.Router.Address);
             json.WriteString("not_ready", request.Router.Readiness.WhyNot);
             if (request.Router.Site() is { } site)
             {
@@ -23,7 +24,7 @@ internal static class ClusterRoute
                 json.WriteBoolean("is_primary", WriteModes.IsPrimary(site.Mode));
                 json.WriteBoolean("is_read_only", WriteModes.WhyReadOnly(site.Mode) is not null);
                 json.WriteString("term", $"{WriteModes.TermOf(site.Mode)}");
-                json.WriteTexts("partners", site.PartnerIds.Select(static id => new ClusterId(id).ToString()));
+                json.WriteTexts("partners", PartnersOf(site).Select(static id => new ClusterId(id).ToString()));
                 json.WriteEndObject();
             }
 
@@ -35,7 +36,12 @@ internal static class ClusterRoute
             json.WriteNumber("transaction_keys", CommitOperation.KeysMax);
             json.WriteNumber("transaction_bytes", Math.Max(CommitOperation.BytesMax, limits.LargestPutBytes));
             json.WriteEndObject();
-            json.WriteTexts("calls", ApiRoute.All.Select(static route => route.Operation));
+            json.WriteTexts("calls", ApiRoute.All.Select(static route => route.Operation).Distinct());
         });
     }
+
+    /// <summary>A site that is no primary also names the one that is.</summary>
+    private static IEnumerable<ulong> PartnersOf(Site site) => site.PartnerIds
+        .Union(WriteModes.IsPrimary(site.Mode) ? [] : [site.Mode.PrimaryClusterId])
+        .Where(static id => id != 0);
 }

@@ -64,19 +64,16 @@ internal sealed class HttpApi(ServerOptions options, Router router)
             call.Port.ResponseCopies = route.ResponseCopies;
             GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes + (target.Length * UrlCopies), route.IsUrgent));
             var request = new ApiRequest(http, call, router, options.Store.Limits);
-            request.Parse(route, parts[0], parts is [_, var query] ? query : "");
-            if (!route.HasBody)
-            {
-                await request.RequireNoBodyAsync();
-            }
-
-            await route.Run(request);
+            await request.ParseAsync(route, parts[0], parts is [_, var query] ? query : "");
+            await (route.TakesHeartbeats && http.HasHeartbeats()
+                ? ResponseLines.RunWithHeartbeatsAsync(http, router.Clock, () => route.Run(request))
+                : route.Run(request));
         }
         catch (Exception cause) when (FailureOf(cause) is { } failure)
         {
             call.OnFailure(failure);
-            bool isEvent = http.Response.HasStarted
-                || (route?.IsStream == true && WatchRoute.Reconnects(http, failure));
+            bool isEvent =
+                route?.IsStream == true && (http.Response.HasStarted || WatchRoute.Reconnects(http, failure));
             await (isEvent ? WatchRoute.FailAsync(http, failure) : http.FailAsync(failure));
         }
         catch (Exception cause) when (cause is OperationCanceledException or IOException)
@@ -123,7 +120,10 @@ internal sealed class HttpApi(ServerOptions options, Router router)
     {
         if (!options.HasHttpApi && !isLibrary)
         {
-            throw new GatewayException(Failure.Denied, "the HTTP API is off: start the store with http.api=true");
+            string advice = http.Request.Headers.ContainsKey(HttpEndpoints.LibraryHeader)
+                ? PortGuide.OfHttpPort(options).Text
+                : "start the store with http.api=true";
+            throw new GatewayException(Failure.Denied, $"the HTTP API is off: {advice}");
         }
 
         // Browsers send Origin with every write, and a page can neither remove nor forge these two.

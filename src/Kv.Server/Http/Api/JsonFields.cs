@@ -9,7 +9,7 @@ namespace Kv.Server.Http.Api;
 /// <summary>One JSON object of a request. An unknown field is an error: a misspelled condition must not pass.</summary>
 internal readonly struct JsonFields
 {
-    private const int TokensMax = 100_000;
+    private const int TokensMax = 400_000;
     private const int DepthMax = 8;
 
     private readonly JsonElement _object;
@@ -23,10 +23,28 @@ internal readonly struct JsonFields
             throw Error("expected a JSON object");
         }
 
-        if (element.EnumerateObject().Select(static field => field.Name).Except(known).FirstOrDefault() is { } name)
+        foreach (JsonProperty field in element.EnumerateObject())
         {
-            throw Error($"the field '{Shorten(name)}' is not one of {string.Join(", ", known)}");
+            if (field.Name is var name && !known.Contains(name))
+            {
+                throw Error($"the field '{Shorten(name)}' is not one of {string.Join(", ", known)}");
+            }
         }
+    }
+
+    /// <summary>Reads an object whose field op says which other fields it may have.</summary>
+    public static (string Op, JsonFields Fields) OfOperation(
+        JsonElement element, string place, IReadOnlyDictionary<string, string[]> fieldsByOp)
+    {
+        if (element.ValueKind != JsonValueKind.Object)
+        {
+            throw GatewayException.Invalid($"{place}: expected a JSON object");
+        }
+
+        string op = element.TryGetProperty("op", out JsonElement text) ? text.ToString() : "";
+        return fieldsByOp.TryGetValue(op, out string[]? known)
+            ? (op, new JsonFields(element, place, known))
+            : throw GatewayException.Invalid($"{place}: op must be one of {string.Join(", ", fieldsByOp.Keys)}");
     }
 
     public static string Shorten(string text) => text.Length > 40 ? $"{text.AsSpan(0, 40)}..." : text;
@@ -64,6 +82,12 @@ internal readonly struct JsonFields
     public GatewayException Error(string why) => GatewayException.Invalid($"{_place}: {why}");
 
     public string? Text(string name) => Find(name) is { } field ? TextOf(field, name) : null;
+
+    public string RequiredText(string name) => Text(name) ?? throw Error($"{name} is missing");
+
+    public ByteString RequiredBytes(string name) => Bytes(name) ?? throw Error($"{name} is missing");
+
+    public bool Has(string name) => Find(name) is not null;
 
     public ByteString? Bytes(string name) => Find(name) is { } field ? Decode(field, name) : null;
 
@@ -107,13 +131,20 @@ internal readonly struct JsonFields
     /// <summary>Decodes a key or value as the field NAME_encoding says.</summary>
     public ByteString Decode(JsonElement field, string name)
     {
-        (string text, string? encoding) = (TextOf(field, name), Text(name + "_encoding"));
+        string? encoding = Text(name + "_encoding");
+        if (encoding == "base64" && field.ValueKind == JsonValueKind.String)
+        {
+            return field.TryGetBytesFromBase64(out byte[]? bytes)
+                ? UnsafeByteOperations.UnsafeWrap(bytes)
+                : throw Error($"{name} is not valid base64");
+        }
+
+        string text = TextOf(field, name);
         try
         {
             return encoding switch
             {
                 null or "text" => ByteString.CopyFromUtf8(text),
-                "base64" => ByteString.FromBase64(text),
                 "hex" => UnsafeByteOperations.UnsafeWrap(Convert.FromHexString(text)),
                 _ => throw Error($"{name}_encoding must be text, base64 or hex"),
             };

@@ -1,11 +1,10 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using Google.Protobuf;
-using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Routing;
-using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http.Api;
 
@@ -15,14 +14,14 @@ internal static class TransactionRoutes
     private static readonly string[] OperationFields =
     [
         "op", "key", "key_encoding", "value", "value_encoding", "revision", "revision_string", "absent", "by", "ttl_ms",
+        "keep_ttl",
     ];
 
     private static readonly string[] RangeFields = ["op", "key", "key_encoding", "end", "end_encoding"];
 
-    private static readonly string[] ScanFields =
-    [
-        "prefix", "prefix_encoding", "start", "start_encoding", "end", "end_encoding", "limit", "reverse", "keys_only",
-    ];
+    private static readonly string[] TouchFields = ["op", "key", "key_encoding", "ttl_ms"];
+
+    private static readonly string[] ScanFields = [.. JsonRanges.Fields, "limit", "reverse", "keys_only"];
 
     public static async Task ReadAsync(ApiRequest request)
     {
@@ -44,15 +43,26 @@ internal static class TransactionRoutes
 
     public static async Task CommitAsync(ApiRequest request)
     {
-        JsonFields body = await request.JsonAsync("operations", "proofs", "turn");
+        JsonFields body = await request.CommitJsonAsync("operations", "proofs", "turn", "results");
         body.RequireNotNull("proofs");
         string[] proofs = [.. body.OptionalList("proofs").Select(proof => body.TextOf(proof, "each of proofs"))];
-        Mutation[] operations = [.. body.List("operations").Select(ToMutation)];
-        var run = new RoutedTransaction(request.Call, TurnOf(body));
-        TransactResponse? done = proofs.Length == 0 && run.Turn is null
-            ? await request.Call.TransactAsync(operations)
-            : await run.CommitAsync(proofs, operations);
-        request.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+        var steps = new CommitSteps();
+        foreach ((int index, JsonElement operation) in body.List("operations").Index())
+        {
+            Add(steps, operation, $"operations[{index}]");
+        }
+
+        if (steps.NeedsReads)
+        {
+            var digest = new Mutation { Value = ByteString.CopyFrom(SHA256.HashData(request.Body.Span)) };
+            request.Call.Meaning = new Request { Write = new WriteCommand { Mutations = { digest } } };
+            await steps.ReadAsync(request.Call);
+        }
+
+        var run = new RoutedTransaction(request.Call, TurnOf(body)) { Receipt = body.Flag("results") ? new() : null };
+        TransactResponse? done = proofs.Length == 0 && run.Turn is null && !steps.NeedsReads
+            ? await request.Call.TransactAsync([.. steps.All], run.Receipt)
+            : await run.CommitAsync(proofs, steps);
         if (done is null)
         {
             await request.Http.FailAsync(
@@ -66,6 +76,30 @@ internal static class TransactionRoutes
                 new GatewayException(Failure.ConditionFailed, "a check failed, so nothing was written"),
                 json => json.WriteObjects("failed", done.FailedKeys, key => json.WriteBytes("key", key)));
         }
+        else
+        {
+            await (run.Receipt is { } receipt
+                ? RespondAsync(request, steps, receipt)
+                : request.Http.RespondEmptyAsync());
+        }
+    }
+
+    private static async Task RespondAsync(ApiRequest request, CommitSteps steps, CommitReceipt receipt)
+    {
+        Dictionary<ByteString, ulong> revisions = await CommitResults.RevisionsAsync(request.Call, receipt, steps.All);
+        await request.Http.RespondAsync(json => json.WriteObjects("results", steps.Operations, one =>
+        {
+            bool isWrite = one.Kind is not (MutationKind.Check or MutationKind.CheckRange or MutationKind.Delete);
+            if (isWrite && revisions.TryGetValue(one.Key, out ulong revision))
+            {
+                json.WriteRevision(revision);
+            }
+
+            if (receipt.ResultOf(one) is { } result)
+            {
+                json.WriteString("number", KeyCalls.NumberOf(one.Kind, result));
+            }
+        }));
     }
 
     private static TransactionTurn? TurnOf(JsonFields body) =>
@@ -74,30 +108,44 @@ internal static class TransactionRoutes
     private static ScanShape ToScan(JsonElement element, int index)
     {
         var scan = new JsonFields(element, $"ranges[{index}]", ScanFields);
-        scan.RequireNotNull("prefix");
-        KvRange range = (scan.Bytes("prefix"), scan.Bytes("start"), scan.Bytes("end")) switch
-        {
-            ({ } prefix, null, null) => KvRange.Prefix(prefix.Memory),
-            (null, var start, var end) => new KvRange(start?.Memory ?? default, end?.Memory ?? default),
-            _ => throw scan.Error("give either prefix, or start and end"),
-        };
         int? limit = scan.Number("limit", 1) is { } rows ? int.CreateSaturating(rows) : null;
-        return new ScanShape(range, limit, scan.Flag("reverse"), scan.Flag("keys_only"));
+        return new ScanShape(JsonRanges.Read(scan), limit, scan.Flag("reverse"), scan.Flag("keys_only"));
     }
 
-    private static Mutation ToMutation(JsonElement element, int index)
+    private static void Add(CommitSteps steps, JsonElement element, string place)
     {
-        if (element.ValueKind == JsonValueKind.Object && element.TryGetProperty("op", out JsonElement op)
-            && op.ValueKind == JsonValueKind.String && op.ValueEquals("check_range"))
+        bool hasOp = element.ValueKind == JsonValueKind.Object && element.TryGetProperty("op", out _);
+        switch (hasOp ? element.GetProperty("op").ToString() : "")
         {
-            return ToRangeCheck(new JsonFields(element, $"operations[{index}]", RangeFields));
+            case "check_range":
+                steps.Add(ToRangeCheck(new JsonFields(element, place, RangeFields)));
+                break;
+            case "enqueue":
+                steps.Add(JobRoutes.ToPut(new JsonFields(element, place, JobRoutes.EnqueueFields)));
+                break;
+            case "complete":
+                steps.AddCompletion(JobHandle.Parse(new JsonFields(element, place, ["op", "job"]).RequiredText("job")));
+                break;
+            case "touch":
+                var touch = new JsonFields(element, place, TouchFields);
+                long ttlMs = touch.Number("ttl_ms", 1) ?? throw touch.Error("ttl_ms is missing");
+                steps.AddTouch(touch.RequiredBytes("key"), (ulong)ttlMs);
+                break;
+            default:
+                steps.Add(ToMutation(new JsonFields(element, place, OperationFields)));
+                break;
         }
+    }
 
-        var one = new JsonFields(element, $"operations[{index}]", OperationFields);
+    private static Mutation ToMutation(JsonFields one)
+    {
         (ByteString? value, long? revision) = (one.Bytes("value"), JsonConditions.RevisionOf(one));
         (long? by, long? ttl) = (one.Number("by", long.MinValue), one.Number("ttl_ms", 1));
-        Mutation mutation = (one.Text("op"), value, revision, one.Flag("absent"), by, ttl) switch
+        string? op = one.Flag("keep_ttl") ? $"{one.Text("op")} that keeps the TTL" : one.Text("op");
+        Mutation mutation = (op, value, revision, one.Flag("absent"), by, ttl) switch
         {
+            ("put that keeps the TTL", { }, null, false, null, _) =>
+                new() { Kind = MutationKind.PutKeepingTtl, Value = value },
             ("check", { }, null, false, null, null) => Check(new() { Value = value }),
             ("check", null, { } number, false, null, null) => Check(new() { Revision = (ulong)number }),
             ("check", null, null, true, null, null) => Check(new() { Absent = true }),
@@ -107,8 +155,8 @@ internal static class TransactionRoutes
             ("add", null, null, false, _, _) => new() { Kind = MutationKind.Add, Number = by ?? 1 },
             ("delete", null, null, false, null, null) => new() { Kind = MutationKind.Delete },
             _ => throw one.Error("op must be check (with one of revision, value and absent), check_range (with end), "
-                + "put (with value, and optionally ttl_ms), append (with value), add (optionally with by and ttl_ms) "
-                + "or delete"),
+                + "put (with value, and optionally ttl_ms and keep_ttl), append (with value), add (optionally with by "
+                + "and ttl_ms), delete, touch, enqueue or complete"),
         };
         (mutation.Key, mutation.TtlMs) = (one.Bytes("key") ?? throw one.Error("key is missing"), (ulong)(ttl ?? 0));
         return mutation;

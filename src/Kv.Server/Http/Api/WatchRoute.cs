@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http.Api;
 
-/// <summary>A watch as server-sent events: one event for each batch, whose id is the cursor.</summary>
+/// <summary>A watch as server-sent events, one for each batch with the cursor as its id, or as lines.</summary>
 internal static class WatchRoute
 {
     private const string MediaType = "text/event-stream";
@@ -16,10 +16,9 @@ internal static class WatchRoute
     public static async Task RunAsync(ApiRequest request)
     {
         HttpContext http = request.Http;
-        var asked = new WatchRequest { FromNow = request.Flag("from_now"), KeysOnly = request.Flag("keys_only") };
-        (asked.StartKey, asked.EndKey) = request.Range;
+        WatchRequest asked = WatchOf(request);
         string? lastEvent = http.Request.Headers["Last-Event-ID"];
-        asked.Cursor = string.IsNullOrEmpty(lastEvent) ? request.Text("cursor") ?? "" : lastEvent;
+        asked.Cursor = string.IsNullOrEmpty(lastEvent) ? asked.Cursor : lastEvent;
         TimeSpan interval = Heartbeats.IntervalOf(request.Number("heartbeat_ms", 1) ?? 0);
         SetHeaders(http.Response);
         if (HttpMethods.IsHead(http.Request.Method))
@@ -36,6 +35,24 @@ internal static class WatchRoute
 
         Task SendBatchAsync(WatchResponse batch, CancellationToken until) => heartbeats.WriteAsync(
             () => SendAsync(http, $"id: {batch.Cursor}\ndata: ", json => Write(json, batch, asked.KeysOnly)));
+    }
+
+    /// <summary>One line of JSON for each batch, with its cursor.</summary>
+    public static Task RunAsLinesAsync(ApiRequest request)
+    {
+        WatchRequest asked = WatchOf(request);
+        return request.Call.WatchAsync(asked, SendBatchAsync, request.Http.RequestAborted);
+
+        Task SendBatchAsync(WatchResponse batch, CancellationToken until)
+        {
+            var line = new ArrayBufferWriter<byte>();
+            ApiJson.Write(line, json =>
+            {
+                Write(json, batch, asked.KeysOnly);
+                json.WriteString("cursor", batch.Cursor);
+            });
+            return request.Http.WriteLinesAsync(line.WrittenMemory);
+        }
     }
 
     /// <summary>
@@ -55,6 +72,15 @@ internal static class WatchRoute
 
         return SendAsync(http, "event: problem\ndata: ", ApiJson.Problem(failure));
     }
+
+    private static WatchRequest WatchOf(ApiRequest request) => new()
+    {
+        StartKey = request.Range.Start,
+        EndKey = request.Range.End,
+        FromNow = request.Flag("from_now"),
+        KeysOnly = request.Flag("keys_only"),
+        Cursor = request.Text("cursor") ?? "",
+    };
 
     private static void SetHeaders(HttpResponse response)
     {

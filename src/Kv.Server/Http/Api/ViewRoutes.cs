@@ -1,0 +1,71 @@
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol.Watching;
+using Kv.Server.Routing;
+
+namespace Kv.Server.Http.Api;
+
+/// <summary>The routes of a view: a snapshot read of a range, over several calls.</summary>
+internal static class ViewRoutes
+{
+    public static async Task OpenAsync(ApiRequest request)
+    {
+        JsonFields body = await request.JsonAsync([.. JsonRanges.Fields, "pause_ms", "age_ms"]);
+        long pauseMs = body.Number("pause_ms", 1) ?? (long)KvViewOptions.Default.PauseMax.TotalMilliseconds;
+        long ageMs = body.Number("age_ms", 1_000) ?? (long)KvViewOptions.Default.AgeMax.TotalMilliseconds;
+        if (pauseMs > ViewOpener.PauseMsMax || ageMs / 1_000 > ViewOpener.AgeSecondsMax)
+        {
+            throw body.Error($"pause_ms is at most {ViewOpener.PauseMsMax}, and age_ms at most 7 days");
+        }
+
+        IReadOnlyList<ViewPart> parts =
+            await RoutedView.OpenAsync(request.Call, RangeOf(body), (int)pauseMs, (int)(ageMs / 1_000));
+        await request.Http.RespondAsync(json =>
+        {
+            json.WriteString("view", ViewHandle.Write(parts));
+            json.WriteString("cursor", ViewReader.CursorOf(parts).ToString());
+        });
+    }
+
+    public static async Task ReadAsync(ApiRequest request)
+    {
+        JsonFields body = await request.JsonAsync([.. JsonRanges.Fields, "view", "keys", "key_encoding"]);
+        body.RequireNotNull("keys");
+        if (body.Has("keys") && Array.Exists(JsonRanges.Fields, body.Has))
+        {
+            throw body.Error("give either keys or a range");
+        }
+
+        RoutedView view = ViewOf(request, body);
+        ViewRows read = body.Has("keys")
+            ? await view.GetAsync(body.List("keys").Select(key => body.Decode(key, "key")), request.Limits)
+            : await view.ScanAsync(RangeOf(body));
+        await request.Http.RespondAsync(json =>
+        {
+            json.WriteRows(read.Rows, keysOnly: false);
+            if (read.Next is { } next)
+            {
+                json.WriteBytes("next", next);
+            }
+        });
+    }
+
+    public static Task KeepAsync(ApiRequest request) => TellAsync(request, keeps: true);
+
+    public static Task CloseAsync(ApiRequest request) => TellAsync(request, keeps: false);
+
+    private static async Task TellAsync(ApiRequest request, bool keeps)
+    {
+        await ViewOf(request, await request.JsonAsync("view")).TellAsync(keeps);
+        await request.Http.RespondEmptyAsync();
+    }
+
+    private static RoutedView ViewOf(ApiRequest request, JsonFields body) =>
+        new(request.Call, ViewHandle.Parse(body.RequiredText("view")));
+
+    private static KeyInterval RangeOf(JsonFields body)
+    {
+        KvRange range = JsonRanges.Read(body);
+        return KeyInterval.Of(range.Start.Span, range.End.Span);
+    }
+}
