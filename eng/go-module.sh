@@ -11,4 +11,3 @@ old=$(sed -n 's|^option go_package = "\(.*\)/kvv1";$|\1|p' src/Kv.Protocol/proto
 git grep -lzF "$old" -- '*.proto' '*.md' | xargs -0 sed -i "s|${old//./\\.}|$1|g"
 
 # The generated messages contain the options of their files.
-eng/python-messages.sh

@@ -15,7 +15,7 @@ artifacts/browser/node_modules/.bin/biome ci --error-on-warnings
 artifacts/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 \
   --module es2022 src/Kv.Server/Dashboard/{types.d.ts,web/*.js}
 PATH=$PWD/artifacts/tools/lint/bin:$PWD/artifacts/tools/workflows/bin:$PATH
-hash ruff mypy actionlint || stop "install ruff, mypy, types-protobuf and actionlint, or micromamba"
+hash ruff mypy actionlint || stop "install ruff, mypy and actionlint, or micromamba"
 actionlint
 for folder in clients/python bench/turns; do
   (cd "$folder" && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)

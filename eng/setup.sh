@@ -197,13 +197,13 @@ case "$purpose" in
     install_programs valkey valkey-server
     install_programs backup restic rclone
     install_programs kubernetes etcd kubernetes-server kubernetes-client
-    install_programs python python 'grpcio>=1.83' protobuf aiohttp gevent gunicorn
+    install_programs python 'python>=3.14' aiohttp gevent gunicorn
     install_foreign windows win-64 dotnet-runtime=10 dotnet-aspnetcore=10
     ;;
   emulated) install_foreign arm64 linux-aarch64 openssl=3 ;;
   lint)
     install_node_modules tests/browser artifacts/browser
-    install_programs lint ruff=0.16 mypy=2 types-protobuf
+    install_programs lint ruff=0.16 mypy=2
     install_programs workflows actionlint
     restore KvStore.sln
     ;;

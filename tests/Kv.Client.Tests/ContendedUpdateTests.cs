@@ -69,14 +69,14 @@ public sealed class ContendedUpdateTests
     }
 
     [Fact]
-    public async Task Update_ThatHasQueuedForItsTimeout_StillGetsItsTurn_AfterANewerOne()
+    public async Task Update_ThatHasQueuedForMostOfItsTimeout_GetsItsTurnAfterANewerOne()
     {
         var clock = new ManualClock();
         var turns = new Core.KeyTurns(clock, TimeSpan.FromHours(1));
         var key = Google.Protobuf.ByteString.CopyFromUtf8("k");
         Core.KeyTurns.Turn holder = await turns.TakeAsync(key, 1_000, Ct);
         Task<Core.KeyTurns.Turn> older = turns.TakeAsync(key, 1_000, Ct).AsTask();
-        clock.AdvanceMs(2_000);
+        clock.AdvanceMs(900);
         Task<Core.KeyTurns.Turn> newer = turns.TakeAsync(key, 1_000, Ct).AsTask();
 
         holder.Dispose();
@@ -84,5 +84,19 @@ public sealed class ContendedUpdateTests
 
         using Core.KeyTurns.Turn last = await older;
         Assert.Same(last, last.Line.Holder);
+    }
+
+    [Fact]
+    public async Task Update_WhoseTurnDoesNotCome_FailsAtItsTimeout()
+    {
+        var turns = new Core.KeyTurns(TimeProvider.System, TimeSpan.FromHours(1));
+        var key = Google.Protobuf.ByteString.CopyFromUtf8("k");
+        Core.KeyTurns.Turn holder = await turns.TakeAsync(key, 60_000, Ct);
+
+        var late = await Assert.ThrowsAsync<KvTimeoutException>(() => turns.TakeAsync(key, 20, Ct).AsTask());
+        holder.Dispose();
+
+        Assert.Contains("nothing was written", late.Message);
+        Assert.False(turns.IsTaken(key));
     }
 }

@@ -1,5 +1,6 @@
 // A worker that tests kill and freeze. clients/python/tests/programs/worker.py does the same jobs in Python.
 //
+//   driver SEEDS
 //   scans SEEDS
 //   jobs SEEDS CLOCK_OFFSET_SECONDS CLAIM_SECONDS ATTEMPTS
 using System.Diagnostics;
@@ -14,6 +15,12 @@ await using var kv = new KvClient(new KvClientOptions
     Seeds = args[1].Split(','),
     Clock = new ShiftedClock(TimeSpan.FromSeconds(numbers.FirstOrDefault())),
 });
+if (args[0] == "driver")
+{
+    await new ConformanceDriver(kv, Console.Out).RunAsync(Console.In);
+    return;
+}
+
 if (args[0] == "scans")
 {
     await ScannedQueue.WorkAsync(kv, Console.Out);

@@ -11,7 +11,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
 
-import grpc
 from support import PATIENCE, PROGRAMS, address_of, python, run_program
 
 
@@ -51,9 +50,5 @@ class DeploymentTests(unittest.TestCase):
     def test_many_forks(self):
         run_program("forks.py", "8")
 
-    @unittest.skipIf(grpc.__version__.startswith("1.51."), "its own fork handler can deadlock a program with threads")
-    def test_many_forks_with_the_fork_handlers_of_grpc(self):
-        run_program("forks.py", "8", GRPC_ENABLE_FORK_SUPPORT="1")
-
-    def test_child_that_inherits_a_running_grpc_is_told_what_to_do(self):
-        run_program("foreign_channel.py")
+    def test_many_forks_without_the_handlers_of_python(self):
+        run_program("forks_in_c.py")

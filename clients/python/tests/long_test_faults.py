@@ -135,5 +135,5 @@ class OutageTests(FaultTestCase):
 
         kv = self.enterContext(kvstore.Client([store.client for store in stores], timeout=PATIENCE))
         with self.surviving(kv, "frozen"):
-            [used] = [store for store in stores if store.client == kv._connection.current.address]
+            [used] = [store for store in stores if store.client == kv._session.sites.cluster.current.seed]
             used.freeze()

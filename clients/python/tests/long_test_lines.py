@@ -1,17 +1,14 @@
 """Calls over narrow, distant and forgotten connections."""
 
-import asyncio
-import itertools
 import os
 import socket
 import threading
 import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from unittest import mock
 
-import grpc
+from proxy import Proxy
 from store import Store
 from support import PATIENCE, address_of, wait_until
 
@@ -53,24 +50,6 @@ class Line:
                     target.sendall(piece)
 
 
-class Rotation(grpc.GenericRpcHandler):
-    """A load balancer that serves a dead store and two live ones in turn. The first two gets reach the dead."""
-
-    def __init__(self, channel):
-        self.gets = 0
-        self.ended = threading.Event()
-        self._channel = channel
-        self._turn = 0
-
-    def service(self, details):
-        is_get = details.method.endswith("/Get")
-        self.gets += is_get
-        self._turn = 0 if is_get and self.gets <= 2 else self._turn + 1
-        if is_get and self._turn % 3 == 0:
-            return grpc.unary_unary_rpc_method_handler(lambda *_: self.ended.wait() and b"")
-        return grpc.unary_unary_rpc_method_handler(lambda body, _: self._channel.unary_unary(details.method)(body))
-
-
 class LineTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -82,22 +61,17 @@ class LineTests(unittest.TestCase):
         self.addCleanup(line.close)
         return line
 
-    def test_lone_call_does_not_keep_step_with_a_balancer(self):
-        rotation = Rotation(self.enterContext(grpc.insecure_channel(self.store.client)))
-        server = grpc.server(self.enterContext(ThreadPoolExecutor(64)), [rotation])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(lambda: server.stop(0).wait())
-        self.addCleanup(rotation.ended.set)
+    def test_call_outlasts_a_balancer_that_gives_its_first_copies_to_a_frozen_store(self):
+        def hang(_, lines):
+            if len(proxy.requests) <= 6:
+                ended.wait()
+            return lines
 
-        async def get():
-            async with kvstore.aio.Client(f"127.0.0.1:{port}", timeout=PATIENCE) as kv:
-                return await kv.get("absent")
-
-        # The chance is replaced, so that the test cannot have bad luck.
-        with mock.patch("random.getrandbits", side_effect=itertools.cycle([0, 1])):
-            self.assertIsNone(asyncio.run(get()))
-        self.assertLess(rotation.gets, 12)
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        proxy = self.enterContext(Proxy(hang, self.store.client))
+        kv = self.enterContext(kvstore.Client(proxy.address, timeout=PATIENCE / 4))
+        self.assertEqual(kv.add("balanced"), 1)
 
     def test_forgotten_connection_is_replaced(self):
         line = self.line(0)
@@ -105,17 +79,6 @@ class LineTests(unittest.TestCase):
         kv.add("forgotten")
         line.known.clear()
         self.assertEqual(kv.add("forgotten"), 2)
-
-    def test_silent_connection_of_the_watches_is_replaced_while_calls_are_served(self):
-        line = self.line(0)
-        self.enterContext(mock.patch("kvstore._seed._PINGS", []))
-        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
-        kv.put("silent/1", "1")
-        # Its store counts as heard, as if calls continued.
-        self.enterContext(mock.patch("kvstore._seed.Seed.reconnect_if_silent"))
-        next(kv.watch("silent/"))
-        line.known.clear()
-        self.assertEqual([change.key for change in next(kv.watch("silent/")).changes][-1:], [b"silent/1"])
 
     def test_call_outlasts_new_connections_to_a_frozen_store(self):
         line = self.line(0)
@@ -137,7 +100,6 @@ class LineTests(unittest.TestCase):
         line.silent_count = 30
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
         self.assertIsNone(kv.get("absent"))
-        self.assertTrue(kv._connection.current._watches.needs_race)
 
     def test_running_watch_outlasts_new_connections_to_a_frozen_store(self):
         line = self.line(0)
@@ -152,22 +114,21 @@ class LineTests(unittest.TestCase):
     def test_hanging_name_lookup_fails_no_call(self):
         line = self.line(0)
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE))
-        value = os.urandom(1_000_000)
+        kv.add("unresolved")
         ended = threading.Event()
         self.addCleanup(ended.set)
-        with mock.patch("kvstore._watchdog.addresses_of", side_effect=lambda _: ended.wait()) as lookup:
-            kv.put("unresolved", value)
-            line.known.clear()
-            line.pause = 0.06
-            self.assertEqual(kv.get("unresolved"), value)
-        lookup.assert_called()
-        self.assertLess(line.carried, 2.2 * len(value))
+        with mock.patch("socket.getaddrinfo", side_effect=lambda *_, **__: ended.wait() and []) as lookup:
+            kv._session.sites.want_survey(0)
+            wait_until(lambda: lookup.called)
+            self.assertEqual(kv.add("unresolved"), 2)
 
     def test_near_seed_is_preferred(self):
         kv = self.enterContext(kvstore.Client([self.line(0.2).address, self.store.client], timeout=PATIENCE))
-        kv._connection.current = kv._connection.seeds[0]
         kv.get("near")
-        wait_until(lambda: kv._connection.current.address == self.store.client)
+        cluster = kv._session.sites.cluster
+        wait_until(lambda: len(cluster.stores) == 2)
+        cluster.current = cluster.stores[0]
+        wait_until(lambda: kv.get("near") or cluster.current.seed == self.store.client)
 
     def test_slow_transfer_is_not_repeated(self):
         line = self.line(0)

@@ -5,6 +5,7 @@ import inspect
 import threading
 import unittest
 
+from proxy import Proxy
 from support import PATIENCE, SEEDS
 
 import kvstore.aio
@@ -67,20 +68,21 @@ class AioTests(unittest.IsolatedAsyncioTestCase):
             await asyncio.gather(self.take_turn("a" * length), self.take_turn("a" * length))
 
     async def test_lock_that_is_granted_after_a_cancellation_is_released(self):
-        cancelled = threading.Event()
+        def hold(path, lines):
+            if path == "/v1/acquire" and not is_granted.is_set():
+                is_granted.set()
+                is_cancelled.wait(PATIENCE)
+            return lines
 
-        def delay_the_request():
-            cancelled.wait(PATIENCE)
-
-        batches = self.kv.watch("aio/late", duration=PATIENCE)
-        await anext(batches)
-        async with kvstore.aio.Client(SEEDS, timeout=PATIENCE, token=delay_the_request) as slow:
-            task = asyncio.create_task(slow.lock("aio/late", ttl=600).__aenter__())
-            while not task.done():
-                await asyncio.sleep(0)
+        is_granted, is_cancelled = threading.Event(), threading.Event()
+        with Proxy(hold) as proxy:
+            async with kvstore.aio.Client(proxy.address, timeout=PATIENCE) as slow:
+                task = asyncio.create_task(slow.lock("aio/late", ttl=600).__aenter__())
+                await asyncio.to_thread(is_granted.wait, PATIENCE)
                 task.cancel()
-            cancelled.set()
-            await anext(change async for batch in batches for change in batch.changes if change.kind == "delete")
+                await asyncio.wait([task])
+                is_cancelled.set()
+                await self.wait_for_keys("aio/late", 0)
 
     async def test_watch_goes_on_after_a_wait_for_it_has_timed_out(self):
         batches = self.kv.watch("aio/slow", from_now=True)

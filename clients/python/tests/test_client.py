@@ -1,36 +1,31 @@
 """Runs against the cluster in KVCTL_SEEDS. PythonPackageTests starts one, with a region boundary at "m"."""
 
 import itertools
+import json
+import math
 import os
+import re
 import socket
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import timedelta
 from unittest import mock
 
-import grpc
-from support import SEEDS, address_of, run_program
+from proxy import Proxy, losing
+from support import SEEDS, address_of, run_program, wait_until
 
 import kvstore
-from kvstore._failure import Failure
 
 
-class LosingProxy(grpc.GenericRpcHandler):
-    """Passes each call to a store, and loses the responses for which `losses` yields True, except to a lookup."""
-
-    def __init__(self, losses):
-        self.losses = losses
-        self.channel = grpc.insecure_channel(SEEDS.split(",")[0])
-
-    def service(self, details):
-        def forward(request, context):
-            headers = [pair for pair in details.invocation_metadata if pair[0] != "user-agent"]
-            response = self.channel.unary_unary(details.method)(request, metadata=headers, timeout=60)
-            is_lost = not details.method.endswith("/Routes") and next(self.losses)
-            return context.abort(grpc.StatusCode.UNAVAILABLE, "lost") if is_lost else response
-
-        return grpc.unary_unary_rpc_method_handler(forward)
+def error_of(call, *arguments):
+    try:
+        call(*arguments)
+    except kvstore.KvError as error:
+        return error
+    raise AssertionError("the call has succeeded")
 
 
 class ClientTests(unittest.TestCase):
@@ -41,11 +36,7 @@ class ClientTests(unittest.TestCase):
         return self.enterContext(kvstore.Client(seeds, timeout=timeout, **options))
 
     def proxy(self, losses):
-        server = grpc.server(ThreadPoolExecutor(4), [LosingProxy(losses)])
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(server.stop, None)
-        return f"127.0.0.1:{port}"
+        return self.enterContext(Proxy(losing(losses))).address
 
     def closed_port(self):
         bound = self.enterContext(socket.socket())
@@ -109,8 +100,22 @@ class ClientTests(unittest.TestCase):
         self.assertEqual(kv.add("rotation"), 1)
 
     def test_fails_over_to_the_seed_that_works(self):
-        with mock.patch("random.randrange", return_value=0):
-            self.assertEqual(self.connect(f"{self.closed_port()}, {SEEDS}").add("failover"), 1)
+        self.assertEqual(self.connect(f"{self.closed_port()}, {SEEDS}").add("failover"), 1)
+
+    def test_skips_a_seed_without_its_protocol_and_names_both_causes(self):
+        def serve():
+            with suppress(OSError):
+                while True:
+                    with listener.accept()[0] as caller:
+                        caller.recv(65536)
+                        caller.sendall(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n")
+
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        threading.Thread(target=serve, daemon=True).start()
+        self.assertEqual(self.connect(f"{address_of(listener)}, {SEEDS}").add("skipped"), 1)
+        with self.connect(address_of(listener), timeout=0.3) as kv:
+            wait_until(lambda: re.search("before 0.8.0.*gRPC mode", str(error_of(kv.put, "skipped", ""))))
+        self.assertIsInstance(error_of(kv.put, "skipped", ""), kvstore.UnavailableError)
 
     def test_writes_with_a_wrong_clock(self):
         now = time.time_ns
@@ -194,7 +199,9 @@ class ClientTests(unittest.TestCase):
         self.assertRaises(kvstore.UnavailableError, list, self.connect(self.closed_port()).watch(duration=0.1))
 
     def test_keeps_the_last_good_token(self):
-        kv = self.connect(SEEDS, token=mock.Mock(side_effect=["valid", FileNotFoundError("app.token"), ""]))
+        kv = self.connect(SEEDS, token=(token := mock.Mock(return_value="valid")))
+        kv.get("last-good")
+        token.side_effect = itertools.chain([FileNotFoundError("app.token")], itertools.repeat(""))
         with self.assertLogs("kvstore") as logs:
             self.assertEqual([kv.add("last-good") for _ in range(3)], [1, 2, 3])
         [warning] = logs.output
@@ -209,22 +216,16 @@ class ClientTests(unittest.TestCase):
         run_program("forks.py", "1")
 
     def test_a_definite_error_is_not_followed_by_an_attempt_without_time(self):
-        now = 0.0
+        def reject_late(_, lines):
+            time.sleep(max(0, began + 3.7 - time.monotonic()))
+            problem = {"kind": "unavailable", "retry": "elsewhere", "detail": "region 7 has no leader"}
+            return [json.dumps({"index": 0, "problem": problem}).encode()]
 
-        async def call(_seed, _method, _body, _identity, _headers, seconds, _left):
-            nonlocal now
-            now += seconds if seconds < 0.05 else 0.8 * seconds
-            if seconds < 0.05:
-                return Failure("in_doubt", "Deadline Exceeded")
-            return Failure("unavailable", "region 7 has no leader", {"kv-error": "unavailable"})
+        proxy = self.enterContext(Proxy(reject_late))
+        began = time.monotonic()
+        with mock.patch("kvstore._exchange.Exchange._next_copy", return_value=math.inf):
+            error_of(self.connect(proxy.address, timeout=4).put, "key", "value")
+        self.assertLessEqual(len(proxy.requests), 1)
 
-        with (
-            mock.patch("kvstore._seed.Seed.call", call),
-            mock.patch("kvstore._connection.time", wraps=time, monotonic=lambda: now),
-            kvstore.Client(SEEDS, timeout=1) as kv,
-            self.assertRaisesRegex(kvstore.UnavailableError, "region 7"),
-        ):
-            kv.put("key", "value")
-
-    def test_exits_while_a_daemon_thread_holds_the_lock_of_a_call(self):
+    def test_exits_while_daemon_threads_use_the_client(self):
         run_program("exits.py")

@@ -16,6 +16,7 @@ import kvstore
 DOCUMENTED = (kvstore.KvError, TypeError)
 
 NEAREST = {"read_from": "nearest", "max_staleness": 1}
+SCAN = {"prefix": "KEY", "start": "", "end": "", "reverse": True, "limit": 1, "keys_only": True, "delimiter": ""}
 
 # The arguments of a valid call, and the value that it leaves in its key.
 ROWS = {
@@ -38,13 +39,14 @@ ROWS = {
     "get_sequence": ({"key": "KEY"}, b"1"),
     "reset_sequence": ({"key": "KEY", "to": 5}, b"1"),
     "scan_page": (
-        {"prefix": "KEY", "token": None, "start": "", "end": "", "reverse": True, "limit": 1, "keys_only": True},
+        {"token": None, **SCAN},
         b"1",
     ),
     "delete": ({"key": "KEY"}, None),
     "add": ({"key": "KEY", "by": 1, "ttl": 600}, b"2"),
     "next_sequence": ({"key": "KEY", "count": 1}, b"1"),
-    "scan": ({"prefix": "KEY", "start": "", "end": "", "reverse": True, "limit": 1, "keys_only": True}, b"1"),
+    "scan": (SCAN, b"1"),
+    "view": ({"prefix": "KEY", "start": "", "end": ""}, b"1"),
     "transact": ({"function": "FUNCTION"}, b"2"),
     "lock": ({"name": "LOCK", "ttl": 600, "wait": 60, "owner": "me", "fair": True}, b"1"),
     "watch": (

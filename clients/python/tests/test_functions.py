@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from unittest import mock
 
+from proxy import Proxy
 from support import PATIENCE, SEEDS
 
 import kvstore
@@ -78,8 +79,7 @@ class Functions(unittest.IsolatedAsyncioTestCase):
                 "map": lambda tx: map(lambda key: tx.put(key, ""), [self.prefix + "to"]),  # noqa: C417
                 "deque": lambda tx: deque([self.move_async(tx)]),
                 "generator": lambda tx: (one.move() for one in [Repository(tx)]),
-                "idle pool": lambda tx: bool(pool.submit(Repository(tx).move)),
-                "busy pool": lambda tx: bool(pool.submit(self.move, tx)),
+                "pool": lambda tx: pool.submit(Repository(tx).move),
                 "thread": lambda tx: threading.Thread(target=Repository(tx).move).start(),
                 "timer": later,
             }
@@ -89,12 +89,11 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             self.may_go_on.set()
         self.assertEqual(0, self.written())
 
-    async def test_a_wrapped_task_or_a_callback_writes_nothing(self):
+    async def test_a_wrapped_task_writes_nothing(self):
         loop = asyncio.get_running_loop()
         shapes = {
             "wait_for": lambda tx: loop.create_task(asyncio.wait_for(self.move_async(tx), PATIENCE)),
             "to_thread": lambda tx: loop.create_task(asyncio.to_thread(self.move, tx)),
-            "call_later": lambda tx: loop.call_later(PATIENCE, tx.put, self.prefix + "to", ""),
         }
         left = []
         for name, shape in shapes.items():
@@ -102,21 +101,25 @@ class Functions(unittest.IsolatedAsyncioTestCase):
                 await self.aio.transact(
                     lambda tx, shape=shape: tx.put(self.prefix + "first", "") or left.append(shape(tx))
                 )
-        left.pop().cancel()
+        self.may_go_on.set()
         await asyncio.gather(*left, return_exceptions=True)
         self.assertEqual(0, self.written())
 
-    async def test_a_callback_of_a_running_task_writes_nothing(self):
-        tasks = []
+    def test_a_read_in_flight_writes_nothing(self):
+        def hold(_, lines):
+            has_read.set()
+            self.may_go_on.wait()
+            return lines
 
-        def start(tx):
-            tx.put(self.prefix + "from", "")
-            tasks.append(asyncio.create_task(asyncio.sleep(PATIENCE)))
-            tasks[0].add_done_callback(lambda task: task.cancelled() or tx.put(self.prefix + "to", ""))
+        def function(tx):
+            tx.put(self.prefix, "")
+            pool.submit(tx.get, "key")
+            has_read.wait()
 
-        with self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
-            await self.aio.transact(start)
-        tasks[0].cancel()
+        has_read = threading.Event()
+        with Proxy(hold) as proxy, kvstore.Client(proxy.address, timeout=PATIENCE) as kv, ThreadPoolExecutor(1) as pool:
+            self.assertRaisesRegex(kvstore.InvalidRequestError, "a thread still", kv.transact, function)
+            self.may_go_on.set()
         self.assertEqual(0, self.written())
 
     async def test_a_task_writes_nothing_however_it_was_started(self):
@@ -142,23 +145,13 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             with self.subTest(name), self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
                 await self.aio.transact(function)
         self.assertEqual(0, self.written())
-        self.assertNotIn("call_soon", vars(loop))
-
-    async def test_a_callback_that_is_ready_writes_nothing(self):
-        loop = asyncio.get_running_loop()
-        with self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
-            await self.aio.transact(lambda tx: tx.put(self.prefix, "") or bool(loop.call_soon(id, tx)))
-        self.assertEqual(0, self.written())
 
     async def test_a_commit_does_no_work_for_unrelated_tasks(self):
-        def keep(tx):
-            self.kept = tx
-
         async def count_calls():
             calls = []
             sys.setprofile(lambda *_: calls.append(None))
             try:
-                await self.aio.transact(keep)
+                await self.aio.transact(lambda tx: None)
             finally:
                 sys.setprofile(None)
             return len(calls)
@@ -294,13 +287,13 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         self.assertRaises(ValueError, tuples.unpack, b"\x1d\x09" + b"\xff" * 9)
 
     def test_a_seed_name_stands_for_all_its_addresses(self):
-        """gRPC takes localhost for 127.0.0.1, which hangs. Only the name's other address forwards to the store."""
+        """The name's first address hangs. Only its other address forwards to the store."""
         host, port = SEEDS.split(",")[0].rsplit(":", 1)
         with socket.create_server(("127.0.0.1", 0)) as hanging:
             own_port = hanging.getsockname()[1]
             serving = self.enterContext(socket.create_server(("127.0.0.2", own_port)))
             threading.Thread(target=forward, args=(serving, (host, int(port))), daemon=True).start()
-            found = [(socket.AF_INET, 0, 0, "", (f"127.0.0.{number}", 0)) for number in (1, 2)]
+            found = [(socket.AF_INET, 0, 0, "", (f"127.0.0.{number}", own_port)) for number in (1, 2)]
             with (
                 mock.patch("socket.getaddrinfo", return_value=found),
                 kvstore.Client(f"localhost:{own_port}", timeout=PATIENCE) as kv,
@@ -315,8 +308,8 @@ def forward(listener, target):
                 destination.sendall(data)
 
     with suppress(OSError):
-        caller, _ = listener.accept()
-        store = socket.socket()
-        store.connect(target)
-        threading.Thread(target=copy, args=(store, caller), daemon=True).start()
-        copy(caller, store)
+        while True:
+            caller, store = listener.accept()[0], socket.socket()
+            store.connect(target)
+            for ends in (store, caller), (caller, store):
+                threading.Thread(target=copy, args=ends, daemon=True).start()

@@ -25,13 +25,52 @@ class Operations(unittest.TestCase):
 
     def test_a_large_batch_says_how_far_it_came(self):
         batch = WriteBatch()
-        for number in range(1100):
+        for number in range(5100):
             batch.put(f"{self.low}{number}", "").put(f"{self.high}{number}", "")
         with self.assertRaises(kvstore.BatchError) as failed:
             self.kv.batch(batch.put("", "no key"))
-        self.assertEqual((2000, 1000), (failed.exception.applied, len(list(self.kv.scan(self.high)))))
+        self.assertEqual((10_000, 5000), (failed.exception.applied, len(list(self.kv.scan(self.high)))))
         self.assertEqual("invalid", failed.exception.kind)
         self.assertRaisesRegex(kvstore.InvalidRequestError, "atomic", self.kv.batch, batch.require("a", None))
+
+    def test_a_transaction_reads_and_writes_ten_thousand_binary_keys(self):
+        def increment(tx):
+            for key, value in zip(keys, tx.multi_get(keys), strict=True):
+                tx.put(key, (value or b"") + b"\xff")
+
+        for prefixes in ([self.low], [self.low, self.high]):
+            keys = [prefixes[number % len(prefixes)].encode() + number.to_bytes(2) for number in range(10_000)]
+            self.kv.transact(increment)
+        self.assertEqual([b"\xff\xff", b"\xff"] * 5000, self.kv.multi_get(keys))
+        keys.append(self.low.encode())
+        self.assertRaisesRegex(kvstore.InvalidRequestError, "10001 keys", self.kv.transact, increment)
+
+    def test_a_scan_lists_one_level(self):
+        for name in ("a", "b/1", "b/2", "c/d/3"):
+            self.kv.put(self.low + name, name)
+        rows = [
+            (row.key.decode().removeprefix(self.low), row.revision > 0) for row in self.kv.scan(self.low, delimiter="/")
+        ]
+        self.assertEqual([("a", True), ("b/", False), ("c/", False)], rows)
+
+    def test_a_view_shows_one_moment(self):
+        keys = [f"{prefix}{number:04}" for prefix in (self.low, self.high) for number in range(1200)]
+        batch = WriteBatch()
+        for key in keys:
+            batch.put(key, key * 20)
+        self.kv.batch(batch)
+        next(self.kv.watch(self.high, from_now=True))  # Only a watched region continues without a reset.
+        with self.kv.view(start=self.low, end=self.high + "z") as view:
+            self.kv.delete_range(self.low)
+            self.kv.put(self.high + "new", "")
+            self.assertEqual(keys, [row.key.decode() for one in (self.low, self.high) for row in view.scan(one)])
+            self.assertTrue([key.encode() * 20 for key in keys[::-1]] == view.multi_get(keys[::-1]))
+            self.assertIsNone(view.get(self.high + "new"))
+            self.assertRaisesRegex(kvstore.InvalidRequestError, "outside", view.get, "z")
+        batches = self.kv.watch(start=self.high, end=self.high + "z", cursor=view.cursor)
+        changes = (change for batch in batches for change in batch.changes)
+        self.assertEqual((self.high + "new").encode(), next(changes).key)
+        self.assertRaisesRegex(kvstore.InvalidRequestError, "closed", view.get, self.low)
 
     def test_pages_stay_in_their_range(self):
         for name in "abcd":

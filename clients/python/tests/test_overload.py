@@ -3,16 +3,12 @@
 import asyncio
 import time
 import unittest
+from unittest import mock
 
 from support import PATIENCE, SEEDS
 
 import kvstore.aio
-from kvstore._turns import Turn, Turns
-from kvstore._window import Window
-
-
-def turn_with(seconds_left):
-    return Turn(time.monotonic() + seconds_left, timeout=1000)
+from kvstore._waiting import Gate
 
 
 class OverloadTests(unittest.IsolatedAsyncioTestCase):
@@ -33,35 +29,26 @@ class OverloadTests(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(b"100", await kv.get("overload/sum"))
         self.assertLessEqual(runs, 400)
 
-    def test_the_newest_caller_goes_first_while_the_oldest_is_short_of_time(self):
-        for work_seconds, expected in (1, 0), (300, 1):
-            turns, waiting = Turns(), [turn_with(600), turn_with(1000)]
-            for turn in waiting:
-                turns.add(turn)
-            self.assertIs(waiting[expected], turns.peek(work_seconds))
+    async def test_the_newest_caller_goes_first_while_the_oldest_is_short_of_time(self):
+        for seconds_passed, expected in (0, 0), (600, 1):
+            gate, now = Gate(1), time.monotonic()
+            await gate.enter(now)
+            waiting = [asyncio.create_task(gate.enter(now + seconds)) for seconds in (1000, 2000)]
+            await asyncio.sleep(0)
+            with mock.patch("kvstore._waiting.time", monotonic=lambda later=now + seconds_passed: later):
+                gate.leave()
+            done, [other] = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+            self.assertEqual({waiting[expected]}, done)
+            other.cancel()
 
-    def test_a_caller_that_cannot_finish_in_time_is_not_begun(self):
-        turns = Turns()
-        turns.add(turn_with(100))
-        self.assertIsNone(turns.peek(work_seconds=200))
-
-    async def test_slow_results_hold_new_calls_back_but_no_renewal(self):
-        window, flying = Window(attempt_seconds=500), [turn_with(1000) for _ in range(40)]
-        for turn in flying:
-            await window.enter(turn, urgent=False)
-        window.leave(flying[0], seconds=1)
-        window.leave(flying[-1], seconds=450)
-
-        self.assertFalse(await window.enter(turn_with(0.01), urgent=False))
-        self.assertTrue(await window.enter(turn_with(0.01), urgent=True))
-
-    async def test_a_stall_sends_no_backlog(self):
-        window, flying = Window(attempt_seconds=0.01), [turn_with(1000) for _ in range(40)]
-        for turn in flying:
-            await window.enter(turn, urgent=False)
-        window.leave(flying[0], seconds=0.001)
-        window.leave(flying[-1], seconds=0.5)
-
-        await asyncio.sleep(0.05)
-
-        self.assertFalse(await window.enter(turn_with(0.01), urgent=False))
+    async def test_calls_wait_for_a_connection_without_doubt_and_a_release_does_not(self):
+        async with kvstore.aio.Client(SEEDS, timeout=PATIENCE) as kv, kv.lock("overload/lock", ttl=600):
+            requests = kv._session.process().requests
+            while await requests.enter(time.monotonic()):
+                pass
+            kv._session.timeout = 0.05
+            with self.assertRaisesRegex(kvstore.UnavailableError, "overloaded"):
+                await kv.put("overload/held", "")
+            kv._session.timeout = PATIENCE
+        async with kvstore.aio.Client(SEEDS, timeout=PATIENCE) as kv:
+            self.assertEqual([None, None], await kv.multi_get(["overload/lock", "overload/held"]))

@@ -1,12 +1,13 @@
 import asyncio
+import itertools
 import json
 import logging
-import threading
 import unittest
 import uuid
 from contextlib import suppress
 from unittest import mock
 
+from proxy import Proxy, losing
 from support import PATIENCE, SEEDS
 
 import kvstore
@@ -62,12 +63,10 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         rejection.kind = "disk_full"
         for _ in range(5):
             await self.queue.enqueue("full")
-        with (
-            mock.patch("kvstore.queues._place.WAITING_MAX", 3),
-            mock.patch("kvstore.queues._layout._POSTPONED_SECONDS_MIN", 3600),
-        ):
+        with mock.patch("kvstore.queues._place.WAITING_MAX", 3):
             self.start(handle, concurrency=1, handler_timeout=60)
             postponed = await self.rows(2, "delayed/")
+            await self.kv.delete_range(f"{self.name}#queue/delayed/")
             await self.queue.enqueue("other")
             await self.rows(3, "ready/")
             is_full = False
@@ -115,7 +114,8 @@ class Queues(unittest.IsolatedAsyncioTestCase):
             self.start(handle, attempts_max=1)
             [dead] = await self.rows(1, "dead/")
             await self.until(lambda: logs.output)
-        self.assertRegex(dead.value.decode(), "RuntimeError: no mail.*mailbox is full.*'ann'.*in handle")
+        error = json.loads(dead.value.removesuffix(b"\njob"))["error"]
+        self.assertRegex(error, "(?s)RuntimeError: no mail.*mailbox is full.*'ann'.*in handle")
         self.assertIsInstance(logs.records[0].exc_info[1], RuntimeError)
 
     async def test_a_completion_is_retried_through_an_outage(self):
@@ -163,16 +163,16 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         [dead] = await self.rows(1, "dead/")
         self.assertEqual(([0, 0], True), (beside, dead.key.endswith(b"0")))
 
-    async def test_a_claim_that_expires_in_an_outage_costs_no_attempt(self):
-        async def fail_once(*arguments, **options):
-            self.kv.compare_and_put = working
-            raise kvstore.ReadOnlyError("read-only")
-
-        working, self.kv.compare_and_put = self.kv.compare_and_put, fail_once
-        await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", '{"attempts":1,"claim":"alone-0"}\njob')
-        self.start(self.hang, attempts_max=1)
-        job, _ = await asyncio.wait_for(self.started.get(), PATIENCE)
-        self.assertEqual(1, job.attempt)
+    async def test_a_lost_response_costs_a_job_no_attempt(self):
+        losses = itertools.cycle([True, False])
+        await self.queue.enqueue("job")
+        with Proxy(losing(losses)) as proxy:
+            async with kvstore.aio.Client(proxy.address, timeout=PATIENCE) as lossy:
+                self.queue = AsyncQueue(lossy, self.name)
+                worker = self.start(lambda job: job.complete(lambda tx: tx.add(self.name, job.attempt)))
+                await self.rows(0)
+                await self.stop(worker)
+        self.assertEqual(b"1", await self.kv.get(self.name))
 
     async def test_a_lost_claim_cancels_the_handler_and_commits_nothing(self):
         await self.queue.enqueue("job")
@@ -215,18 +215,6 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         await self.kv.close()
         with self.assertRaisesRegex(kvstore.UnavailableError, "closed"):
             await worker
-
-    async def test_an_idle_watch_does_not_poll(self):
-        def wait(condition, timeout=None):
-            if threading.current_thread().name == "kvstore-watch":
-                timeouts.append(timeout)
-            return plain_wait(condition, timeout)
-
-        timeouts, plain_wait = [], threading.Condition.wait
-        with mock.patch("threading.Condition.wait", wait):
-            self.start(self.hang)
-            await self.until(lambda: any(timeouts))
-        self.assertGreaterEqual(min(filter(None, timeouts)), 1)
 
     async def test_limits(self):
         for arguments in ({"payload": bytes(65537)}, {"payload": "", "delay": float("nan")}):

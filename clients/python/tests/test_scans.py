@@ -93,18 +93,19 @@ class ScanTests(unittest.TestCase):
         with self.assertRaisesRegex(kvstore.InvalidRequestError, "100 ranges"):
             self.kv.transact(lambda tx: [tx.scan(f"scans/{number:03}/") for number in range(101)])
 
-    def test_too_many_rows_with_a_ttl_are_a_definite_error(self):
+    def test_too_many_rows_are_a_definite_error(self):
         def put_rows(tx, first):
-            for number in range(first, first + 501):
+            for number in range(first, first + 5001):
                 tx.put(f"scans/ttl/{number}", "", ttl=3600)
 
-        self.kv.transact(lambda tx: put_rows(tx, 1000))
-        self.kv.transact(lambda tx: put_rows(tx, 2000))
+        self.kv.transact(lambda tx: put_rows(tx, 10_000))
+        self.kv.transact(lambda tx: put_rows(tx, 20_000))
 
-        with self.assertRaisesRegex(kvstore.InvalidRequestError, "1002 keys, the limit is 1000"):
+        with self.assertRaisesRegex(kvstore.InvalidRequestError, "limit of 10000 rows"):
             self.kv.transact(lambda tx: tx.scan("scans/ttl/"))
         with self.assertRaises(ZeroDivisionError):
-            self.kv.transact(lambda tx: len(tx.scan("scans/ttl/")) / 0)
+            self.kv.transact(lambda tx: len([tx.scan(f"scans/{number:03}/") for number in range(101)]) / 0)
+        self.kv.delete_range("scans/ttl/")
 
     def test_asyncio(self):
         async def run(tx):

@@ -28,12 +28,12 @@ public sealed class FeatureTableTests
     }
 
     [Theory]
-    [InlineData("_client.py", "_transaction.py")]
-    [InlineData("aio.py", "aio.py")]
-    public void Python(string client, string transaction)
+    [InlineData("_client.py")]
+    [InlineData("aio.py")]
+    public void Python(string client)
     {
         string[] inTransactions =
-            [.. MethodsOf("_transaction.py", "BaseTransaction"), .. MethodsOf(transaction, "Transaction")];
+            [.. MethodsOf("_transaction.py", "BaseTransaction"), .. MethodsOf(client, "Transaction")];
         string[] methods =
         [
             .. MethodsOf(client, "Client"), .. inTransactions.Select(name => "tx." + name),
@@ -42,13 +42,14 @@ public sealed class FeatureTableTests
 
         Assert.Equal(methods.Except(["close"]).Order(), Column(2));
         Assert.Equal(
-            ["Views, mirrors, prefixed clients", "Discovery, administration"],
+            ["Mirrors, prefixed clients", "Discovery, administration"],
             Rows.Where(row => row[2] == "no").Select(row => row[0]));
     }
 
     [Fact]
     public void Http() => Assert.Equal(
-        Find(Read("src/Kv.Server/Http/Api/ApiRoute.cs"), "\"/v1(/[a-z-]+)/?\"").Distinct().Order(), Column(3));
+        Find(Read("src/Kv.Server/Http/Api/ApiRoute.cs"), "\"/v1(/[a-z-]+)(?:/[a-z]*)?\"").Distinct().Order(),
+        Column(3));
 
     [Fact]
     public void Grpc()
@@ -69,5 +70,5 @@ public sealed class FeatureTableTests
 
     private static IEnumerable<string> MethodsOf(string file, string type) =>
         Find(Read($"clients/python/src/kvstore/{file}"), $@"\nclass {type}\b(.*?)(?=\n\S|$)")
-            .SelectMany(body => Find(body, @"\n    (?:async )?def ([a-z]\w*)"));
+            .SelectMany(body => Find(body, @"\n    (?:(?:async )?def |(?=\w+ = _blocking))([a-z]\w*)"));
 }

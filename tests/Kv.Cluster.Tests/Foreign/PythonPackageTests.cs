@@ -1,5 +1,3 @@
-using Kv.Protocol.V1;
-
 namespace Kv.Cluster.Tests.Foreign;
 
 public sealed class PythonPackageTests
@@ -16,30 +14,24 @@ public sealed class PythonPackageTests
 
     [Fact]
     [Sweep]
-    public async Task ItsTestsAndReadme_Pass_AndItsMessagesAreCurrent()
+    public async Task ItsTestsAndReadme_Pass()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
         (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "m", "--timeout", "2m")).Succeeded();
-        const string Messages = """
-            from kvstore._proto import common_pb2, kv_pb2
-            print((common_pb2.DESCRIPTOR.serialized_pb + kv_pb2.DESCRIPTOR.serialized_pb).hex())
-            """;
 
         await new PythonSuite(Tests, cluster.Stores).RequirePassAsync("test_*.py");
-        string readme = await Examples.RunAsync("python", Examples.PythonReadme() + Messages, cluster.Stores);
+        string readme = await Examples.RunAsync("python", Examples.PythonReadme(), cluster.Stores);
 
         Assert.Contains("put b'user/ann' b'Anna'", readme);
-        byte[] current = [.. CommonReflection.Descriptor.SerializedData, .. KvReflection.Descriptor.SerializedData];
-        Assert.True(readme.Contains(Convert.ToHexStringLower(current)), "run eng/python-messages.sh");
     }
 
-    /// <summary>With Debian's grpcio, the oldest that the package accepts, and with conda-forge's newest.</summary>
+    /// <summary>With Debian's Python, the oldest that the package accepts, and with conda-forge's newest.</summary>
     [Long]
     [Fact]
     public Task ItsFaultAndDeploymentTests_Pass() =>
         Task.WhenAll(RunAllTestsAsync("/usr/bin/python3"), RunAllTestsAsync("artifacts/tools/python/bin/python"));
 
-    /// <summary>grpcio and protobuf are the system's, so that the test needs no package index.</summary>
+    /// <summary>setuptools is the system's, so that the test needs no package index.</summary>
     [Long]
     [Theory]
     [InlineData("$pip wheel $offline --no-deps ./repository/clients/python && $pip install $offline ./*.whl")]
@@ -57,7 +49,7 @@ public sealed class PythonPackageTests
             $PYTHON -m venv --system-site-packages env
             pip=env/bin/pip offline='--no-index --no-build-isolation --no-cache-dir'
             {install}
-            ls env/lib/*/site-packages/kvstore/py.typed env/lib/*/site-packages/kvstore/_proto/kv_pb2.pyi
+            ls env/lib/*/site-packages/kvstore/py.typed
             env/bin/python readme.py
             """,
             cluster.Stores);
@@ -69,7 +61,7 @@ public sealed class PythonPackageTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1);
         string missing = await Examples.RunAsync(
-            "bash", $"{python} -W ignore -c 'import aiohttp, gevent, grpc, gunicorn' || true", cluster.Stores);
+            "bash", $"{python} -W ignore -c 'import aiohttp, gevent, gunicorn' || true", cluster.Stores);
         OptionalTool.Require(missing.Length == 0, $"run eng/setup.sh --long: {missing}");
 
         await new PythonSuite(Tests, cluster.Stores) { Python = python }.RequirePassAsync("*test_*.py");

@@ -27,7 +27,7 @@ public sealed class ProxyTests(ITestOutputHelper output)
     [InlineData("haproxy", false)]
     [InlineData("nginx", true)]
     [InlineData("nginx", false)]
-    public async Task FrozenOrKilledStore_FailsNoCall(string program, bool speaksGrpc)
+    public async Task FrozenOrKilledStore_FailsNoCall(string program, bool speaksHttp)
     {
         OptionalTool.Require(PythonClientTests.Python.Value is not null, "python's gRPC is missing");
         using var folder = new TemporaryFolder();
@@ -41,7 +41,7 @@ public sealed class ProxyTests(ITestOutputHelper output)
         }
 
         routes[fronts[3]] = [.. cluster.Seeds];
-        await Proxy.StartAsync(program, speaksGrpc, routes, folder);
+        await Proxy.StartAsync(program, speaksHttp, routes, folder);
         await cluster.FoundAsync(RegionCount);
         await using KvClient kv = await KvClient.ConnectAsync(fronts[..3]);
         using Process python = StartPython(cluster, fronts[3]);

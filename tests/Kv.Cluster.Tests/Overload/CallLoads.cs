@@ -26,7 +26,10 @@ internal static class CallLoads
     ];
 
     public static IEnumerable<Load> All =>
-        [.. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. Others(), .. Lasting(), .. BeyondLimits()];
+    [
+        .. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. OfLibraries(), .. Others(), .. Lasting(),
+        .. BeyondLimits(),
+    ];
 
     private static IEnumerable<string> CallsWithoutData =>
         ServicesWithoutData
@@ -113,9 +116,46 @@ internal static class CallLoads
         yield return new Load("POST /v1/locks/", "most waiters", null) { Suffix = "lock?wait_ms=1000", Callers = 700 };
         yield return new Load("PUT /v1/locks/", "stored value", null) { Suffix = "large/00?token=1" };
         yield return new Load("DELETE /v1/locks/", "stored value", null) { Suffix = "large/00?token=1" };
+        yield return Large(Post("scan", "stored values", "prefix=large/"));
+        yield return Large(Post("watch", "stored values", "prefix=large/"));
         yield return Large(new Load("GET /v1/openapi.json", "document", null));
         yield return Large(new Load("GET /metrics", "page", null));
     }
+
+    /// <summary>The calls of locks, queues and views, and commits that make the store read.</summary>
+    private static IEnumerable<Load> OfLibraries()
+    {
+        const string Holder = "'key':'large/00','owner':'','holder':'0123456789abcdef'";
+        yield return Post("acquire", "most waiters", $"{{{Holder},'fair':true}}") with
+        {
+            Suffix = "?wait_ms=1000",
+            Callers = 700,
+            HasIdempotencyKeys = true,
+        };
+        string renewals = string.Join(',', Enumerable.Repeat($"{{'op':'renew_lock',{Holder}}}", 64));
+        yield return Post("renew", "stored values", $"{{'calls':[{renewals}]}}") with { Callers = 32 };
+        yield return Post("jobs", "most workers", "{'queue':'idle'}") with { Suffix = "?wait_ms=1000", Callers = 700 };
+        yield return new Load("POST /v1/jobs", "most queues", (_, i) => Json($"{{'queue':'idle/{i}'}}"))
+        {
+            Suffix = "?wait_ms=1000",
+            Variants = 256,
+        };
+        IEnumerable<string> touches = Enumerable.Range(0, Dataset.LargeCount)
+            .Select(static i => $"{{'op':'touch','key':'{LargeKey(i).ToStringUtf8()}','ttl_ms':3600000}}");
+        yield return Post("transact", "touches of stored values", $"{{'operations':[{string.Join(',', touches)}]}}");
+        yield return Post("views/open", "views", "{'prefix':'large/','age_ms':2000}");
+        foreach (string call in (string[])["read", "keep", "close"])
+        {
+            var load = new Load(
+                $"POST /v1/views/{call}", "stored values", (data, _) => Json($"{{'view':'{data.ViewHandle}'}}"));
+            yield return Large(load with { NeedsViewHandle = true });
+        }
+    }
+
+    private static Load Post(string route, string shape, string body) =>
+        new($"POST /v1/{route}", shape, (_, _) => Json(body));
+
+    private static byte[] Json(string text) => System.Text.Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private static IEnumerable<Load> Others()
     {
@@ -221,7 +261,7 @@ internal static class CallLoads
             "limits.pipelineCountMax", Load.Pipeline(Command.Get, "", Most.PipelineCountMax + 1, (_, _) => new()));
         yield return Beyond("limits.valueBytesMax",
             new Load("PUT /v1/keys/", "", (_, _) => tooLarge.ToByteArray()) { Suffix = "sent/0" });
-        yield return Beyond("JSON body", new Load("POST /v1/transact", "", (_, _) => new byte[(8 << 20) + 1]));
+        yield return Beyond("JSON body", new Load("POST /v1/transact", "", (_, _) => new byte[(20 << 20) + 1]));
     }
 
     private static Load Large(Load load) => load with { HasAllReaders = true };

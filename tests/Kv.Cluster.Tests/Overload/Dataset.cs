@@ -27,6 +27,9 @@ internal sealed class Dataset(KvClient client)
     /// <summary>An open view of that region, and the entry that opened it.</summary>
     public (ulong Id, ulong Index) View { get; set; }
 
+    /// <summary>An open view of the large values, as the HTTP API names it.</summary>
+    public string ViewHandle { get; set; } = "";
+
     public static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
     public static ByteString LargeKey(int number) => Text($"large/{number % LargeCount:00}");

@@ -59,6 +59,8 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     /// <summary>A store that is not flooded stands still for the first seconds, and then has to catch up.</summary>
     public bool FreezesFollower { get; init; }
 
+    public bool NeedsViewHandle { get; init; }
+
     /// <summary>Bodies that differ, as by their keys.</summary>
     public int Variants { get; init; } = 1;
 

@@ -188,7 +188,24 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
             data.View = (open.ViewId, opened.View.Index);
         }
 
+        if (load.NeedsViewHandle)
+        {
+            data.ViewHandle = await OpenViewAsync(leader);
+        }
+
         return leader;
+    }
+
+    private async Task<string> OpenViewAsync(int store)
+    {
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, $"http://{cluster.Stores[store].Addresses.Http}/v1/views/open");
+        request.Content = new StringContent("""{"prefix":"large/"}""");
+        request.Headers.Authorization = _flooder is null ? null : new("Bearer", _flooder);
+        using HttpResponseMessage response = await _http.SendAsync(request, Token);
+        string body = await response.Content.ReadAsStringAsync(Token);
+        Assert.True(response.IsSuccessStatusCode, body);
+        return (string)System.Text.Json.Nodes.JsonNode.Parse(body)!["view"]!;
     }
 
     private async Task<Response> AskAsync(int store, Request request)

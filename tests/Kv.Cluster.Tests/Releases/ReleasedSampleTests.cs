@@ -28,6 +28,39 @@ public sealed class ReleasedSampleTests
     }
 
     [Fact]
+    public async Task PythonPackage_WorksWithTodaysStores()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        string package = $"import sys\nsys.path.insert(0, r'{Release.Source("clients/python/src")}')\n";
+
+        string printed = await Examples.RunAsync(
+            "python", $"{package}{Examples.PythonReadme(Sources)}print(kvstore.__file__)", cluster.Stores);
+
+        Assert.Contains("put b'user/ann' b'Anna'", printed);
+        Assert.Contains(Release.Source("clients/python/src"), printed);
+    }
+
+    [Fact]
+    public async Task TodaysPythonPackage_NamesAStoreOfTheReleaseAsTheCause()
+    {
+        await using var cluster = TestCluster.PrepareWith(Release.KvServer, stores: 1, []);
+        await cluster.FoundAsync(regions: 1);
+
+        string printed = await Examples.RunAsync(
+            "python",
+            """
+            import os, kvstore
+            try:
+                kvstore.Client(os.environ["KVCTL_SEEDS"], timeout=5).put("key", "value")
+            except kvstore.UnavailableError as error:
+                print(error)
+            """,
+            cluster.Stores);
+
+        Assert.Contains("a store before 0.8.0, a load balancer in gRPC mode", printed);
+    }
+
+    [Fact]
     public async Task Tour_PassesItsChecks()
     {
         string tour = $"{await BuildAsync("Kv.Tour")}/bin/Release/net10.0/Kv.Tour";

@@ -2,8 +2,7 @@
 
 from . import aio, queues, tuples
 from ._batch import WriteBatch
-from ._client import Client
-from ._cluster import Site
+from ._client import Client, Transaction, View
 from ._credentials import Tls
 from ._errors import (
     AccessDeniedError,
@@ -18,10 +17,11 @@ from ._errors import (
     ReadOnlyError,
     ResultDroppedError,
     UnavailableError,
+    ViewLostError,
     WrongValueError,
 )
 from ._lock import Lock
-from ._transaction import Transaction
+from ._seeds import Site
 from ._values import Batch, Change, Entry, KeyRange, Page
 
 __all__ = [
@@ -47,6 +47,8 @@ __all__ = [
     "Tls",
     "Transaction",
     "UnavailableError",
+    "View",
+    "ViewLostError",
     "WriteBatch",
     "WrongValueError",
     "aio",

@@ -3,74 +3,77 @@
 from collections.abc import Iterator
 from typing import Self
 
-from ._connection import Connection
 from ._errors import BatchError, InvalidRequestError, KvError
-from ._proto import kv_pb2 as pb
-from ._values import Data, Duration, Entry, condition_of, delete_of, put_of
+from ._exchange import Route
+from ._session import Session
+from ._values import Data, Duration, Entry, Write, condition_of, field_of, to_bytes
 
-_PART_MUTATIONS_MAX = 1000
-_PART_BYTES_MAX = 3 << 20
+_TRANSACT = Route("POST /v1/transact?")
+
+# The count of mutations, and their bytes.
+_ATOMIC_MAX = (10_000, 8 << 20)
+_PART_MAX = (1000, 3 << 20)
 
 
 class WriteBatch:
-    """Mutations that take effect in order. Up to 1,000 of them and 3 MiB are atomic; more are sent in such parts."""
+    """Mutations that take effect in order. Up to 10,000 of them and 8 MiB are atomic; more are sent in parts."""
 
     def __init__(self) -> None:
-        self._mutations: list[pb.Mutation] = []
+        self._mutations: list[tuple[bytes, int]] = []  # As JSON, and with its key and value bytes.
+        self._has_condition = False
 
     def __len__(self) -> int:
         return len(self._mutations)
 
     def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> Self:
         """Adds a put."""
-        self._mutations.append(put_of(key, value, ttl, keep_ttl))
-        return self
+        return self._add(Write.put(key, value, ttl, keep_ttl))
 
     def delete(self, key: Data) -> Self:
         """Adds a delete."""
-        self._mutations.append(delete_of(key))
-        return self
+        return self._add(Write(b"delete", to_bytes(key)))
 
     def require(self, key: Data, expected: Entry | Data | None) -> Self:
         """Writes nothing unless the key has the entry's revision, has the value, or is absent (None)."""
-        self._mutations.append(condition_of(key, expected))
+        check = b'{"op":"check",%b,%b}' % (field_of(b"key", key), condition_of(expected))
+        self._mutations.append((check, len(to_bytes(key))))
+        self._has_condition = True
         return self
 
+    def _add(self, write: Write) -> Self:
+        self._mutations.append((write.to_json() + b"}", len(write.key) + len(write.value or b"")))
+        return self
 
-async def send_batch(connection: Connection, batch: WriteBatch) -> bool:
+    def _parts(self, count_max: int, bytes_max: int) -> Iterator[list[bytes]]:
+        part: list[bytes] = []
+        byte_count = 0
+        for text, size in self._mutations:
+            if part and (len(part) == count_max or byte_count + size > bytes_max):
+                yield part
+                part, byte_count = [], 0
+            part.append(text)
+            byte_count += size
+        if part:
+            yield part
+
+
+async def send_batch(session: Session, batch: WriteBatch) -> bool:
     if not isinstance(batch, WriteBatch):
         raise TypeError(f"batch takes a WriteBatch, not {type(batch).__name__}")
-    parts = list(_parts_of(batch._mutations))
-    if len(parts) > 1 and any(one.kind == pb.MUTATION_KIND_CHECK for one in batch._mutations):
-        raise InvalidRequestError("a batch with a condition has to be atomic: at most 1,000 mutations and 3 MiB")
+    if len(parts := list(batch._parts(*_ATOMIC_MAX))) > 1:
+        if batch._has_condition:
+            raise InvalidRequestError("a batch with a condition has to be atomic: at most 10,000 mutations and 8 MiB")
+        parts = list(batch._parts(*_PART_MAX))
     applied = 0
     for part in parts:
         try:
-            response = await connection.call(
-                "Transact", pb.TransactRequest(mutations=part), pb.TransactResponse, once=True
-            )
+            if "problem" in await session.call(_TRANSACT, b'{"operations":[%b]}' % b",".join(part), once=True):
+                return False
         except KvError as cause:
             if not applied:
                 raise
             error = BatchError(f"the batch failed after its first {applied} mutations: {cause}")
-            error.applied = applied
-            error.kind = cause.kind
+            error.applied, error.kind = applied, cause.kind
             raise error from cause
-        if response.outcome != pb.WRITE_OUTCOME_APPLIED:
-            return False
         applied += len(part)
     return True
-
-
-def _parts_of(mutations: list[pb.Mutation]) -> Iterator[list[pb.Mutation]]:
-    part: list[pb.Mutation] = []
-    byte_count = 0
-    for mutation in mutations:
-        size = mutation.ByteSize()
-        if part and (len(part) == _PART_MUTATIONS_MAX or byte_count + size > _PART_BYTES_MAX):
-            yield part
-            part, byte_count = [], 0
-        part.append(mutation)
-        byte_count += size
-    if part:
-        yield part

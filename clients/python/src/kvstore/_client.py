@@ -2,24 +2,89 @@
 
 import math
 import sys
-from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator
 from contextlib import closing, contextmanager
-from typing import Any, Self, TypeVar
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import aio
-from ._batch import WriteBatch
-from ._cluster import Site
-from ._conflicts import Conflicts
 from ._credentials import Tls
-from ._lock import Lock, LockAttempt, lost_in_block
-from ._proto import kv_pb2 as pb
+from ._lock import Holder, Lock
 from ._scan import Scan
-from ._transaction import Transaction
-from ._values import Batch, Data, Duration, Entry, KeyRange, Page, ReadFrom, to_range, to_seconds
+from ._seeds import Seeds, Token
+from ._transaction import BaseTransaction, Runs
+from ._values import Batch, Data, Duration, Entry, KeyRange, from_json, to_range, to_seconds
+from ._view import OpenView
 from ._waiting import run_blocking
 from ._watch import Watch
 
 T = TypeVar("T")
+P = ParamSpec("P")
+
+
+def _blocking(method: Callable[Concatenate[Any, P], Coroutine[Any, None, T]]) -> Callable[Concatenate[Any, P], T]:
+    """The same method, for an object that has its asyncio twin in `_twin`."""
+
+    @wraps(method)
+    def run(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return run_blocking(method(self._twin, *arguments, **keywords))
+
+    return run
+
+
+class Transaction(BaseTransaction):
+    """One run of a transaction's function. Its writes commit together, if no key that it has read has changed."""
+
+    def get(self, key: Data) -> bytes | None:
+        """Returns the value, with this transaction's own writes; None = the key is absent."""
+        return run_blocking(self._get([key]))[0]
+
+    def get_json(self, key: Data) -> Any:
+        """Returns the key's JSON document; None = the key is absent."""
+        return from_json(self.get(key))
+
+    def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Returns the values in the order of the keys, as `get` would, in one round trip."""
+        return run_blocking(self._get(keys))
+
+    def peek(self, key: Data) -> bytes | None:
+        """Returns the value without checking it at the commit, so a later change causes no conflict."""
+        return run_blocking(self._peek(key))
+
+    def scan(
+        self,
+        prefix: Data | KeyRange | None = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+    ) -> list[Entry]:
+        """Returns the rows of a range, with this transaction's own writes. It commits only if they are still all."""
+        return run_blocking(self._scan(to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only))
+
+    def require(self, lock: Lock) -> None:
+        """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
+        run_blocking(self._require(lock))
+
+
+class View:
+    """A snapshot read of a range. A watch that is given `cursor` delivers the changes after it."""
+
+    def __init__(self, view: OpenView) -> None:
+        self.cursor = view.cursor
+        self._view, self._twin = view, aio.View(view)
+
+    get = _blocking(aio.View.get)
+    multi_get = _blocking(aio.View.multi_get)
+
+    def scan(self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b"") -> Iterator[Entry]:
+        """Yields the view's keys with a prefix, or from `start` to before `end`."""
+        left: KeyRange | None = to_range(prefix, start, end)
+        while left:
+            rows, left = run_blocking(self._view.scan(left))
+            yield from rows
 
 
 class Client:
@@ -39,15 +104,15 @@ class Client:
 
     def __init__(
         self,
-        seeds: str | Sequence[str] | Sequence[Site],
+        seeds: Seeds,
         *,
         timeout: Duration = 10,
         tls: Tls | None = None,
-        token: str | Callable[[], str] | None = None,
+        token: Token = None,
         any_site: bool = False,
     ) -> None:
-        self._operations = aio.Client(seeds, timeout=timeout, tls=tls, token=token, any_site=any_site)
-        self._connection = self._operations._connection
+        self._twin = aio.Client(seeds, timeout=timeout, tls=tls, token=token, any_site=any_site)
+        self._session = self._twin._session
 
     def __enter__(self) -> Self:
         return self
@@ -55,122 +120,28 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def close(self) -> None:
-        """Closes the connections. Watches end, and operations in progress fail."""
-        self._connection.close()
-
-    def get(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bytes | None:
-        """Returns the value; None = the key is absent.
-
-        A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
-        """
-        return run_blocking(self._operations.get(key, read_from=read_from, max_staleness=max_staleness))
-
-    def get_entry(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Entry | None:
-        """Returns the value with its revision and TTL; None = the key is absent."""
-        return run_blocking(self._operations.get_entry(key, read_from=read_from, max_staleness=max_staleness))
-
-    def get_json(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Any:
-        """Returns the key's JSON document; None = the key is absent."""
-        return run_blocking(self._operations.get_json(key, read_from=read_from, max_staleness=max_staleness))
-
-    def exists(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bool:
-        """Returns whether the key exists, without transferring its value."""
-        return run_blocking(self._operations.exists(key, read_from=read_from, max_staleness=max_staleness))
-
-    def multi_get(
-        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
-    ) -> list[bytes | None]:
-        """Returns the values in the order of the keys. Use a transaction to read them at one point in time."""
-        return run_blocking(self._operations.multi_get(keys, read_from=read_from, max_staleness=max_staleness))
-
-    def multi_get_entries(
-        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
-    ) -> list[Entry | None]:
-        """Returns the values with their revisions and TTLs, in the order of the keys."""
-        return run_blocking(self._operations.multi_get_entries(keys, read_from=read_from, max_staleness=max_staleness))
-
-    def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
-        """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
-        return run_blocking(self._operations.put(key, value, ttl=ttl, keep_ttl=keep_ttl))
-
-    def put_json(self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
-        """Sets the key to a JSON document, and returns its new revision."""
-        return run_blocking(self._operations.put_json(key, document, ttl=ttl, keep_ttl=keep_ttl))
-
-    def compare_and_put(
-        self,
-        key: Data,
-        value: Data,
-        *,
-        expected: Entry | Data | None,
-        ttl: Duration | None = None,
-        keep_ttl: bool = False,
-    ) -> bool:
-        """Sets the key if it still has the entry's revision, has the expected value, or is absent (None)."""
-        return run_blocking(self._operations.compare_and_put(key, value, expected=expected, ttl=ttl, keep_ttl=keep_ttl))
-
-    def get_and_put(self, key: Data, value: Data) -> bytes | None:
-        """Sets the key, and returns its previous value; None = it was absent."""
-        return run_blocking(self._operations.get_and_put(key, value))
-
-    def append(self, key: Data, more: Data) -> int:
-        """Appends to the key's value, and returns its new length. The key keeps its TTL."""
-        return run_blocking(self._operations.append(key, more))
-
-    def touch(self, key: Data, *, expected: Entry | Data, ttl: Duration) -> bool:
-        """Restarts the key's TTL if it still has the entry's revision, or the expected value."""
-        return run_blocking(self._operations.touch(key, expected=expected, ttl=ttl))
-
-    def delete(self, key: Data) -> None:
-        """Deletes the key. A missing key is not an error."""
-        run_blocking(self._operations.delete(key))
-
-    def compare_and_delete(self, key: Data, *, expected: Entry | Data) -> bool:
-        """Deletes the key if it still has the entry's revision, or the expected value."""
-        return run_blocking(self._operations.compare_and_delete(key, expected=expected))
-
-    def delete_range(self, prefix: Data | KeyRange) -> None:
-        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange.all() is all keys."""
-        run_blocking(self._operations.delete_range(prefix))
-
-    def batch(self, batch: WriteBatch) -> bool:
-        """Applies the batch. False = a condition failed, and nothing was written."""
-        return run_blocking(self._operations.batch(batch))
-
-    def get_sequence(self, key: Data) -> int:
-        """Returns the next number of the key's sequence, without allocating it."""
-        return run_blocking(self._operations.get_sequence(key))
-
-    def reset_sequence(self, key: Data, to: int = 0) -> int:
-        """Sets the next number of the key's sequence, and returns the previous one. Numbers may repeat."""
-        return run_blocking(self._operations.reset_sequence(key, to))
-
-    def scan_page(
-        self,
-        prefix: Data | KeyRange | None = b"",
-        *,
-        token: str | None = None,
-        start: Data = b"",
-        end: Data = b"",
-        reverse: bool = False,
-        limit: int = 100,
-        keys_only: bool = False,
-    ) -> Page:
-        """Returns up to `limit` rows that follow the token of the previous page."""
-        return run_blocking(
-            self._operations.scan_page(
-                prefix, token=token, start=start, end=end, reverse=reverse, limit=limit, keys_only=keys_only
-            )
-        )
-
-    def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
-        """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""
-        return run_blocking(self._operations.add(key, by, ttl=ttl))
-
-    def next_sequence(self, key: Data, count: int = 1) -> range:
-        """Allocates the next numbers of the key's sequence, which starts at 0."""
-        return run_blocking(self._operations.next_sequence(key, count))
+    close = _blocking(aio.Client.close)
+    get = _blocking(aio.Client.get)
+    get_entry = _blocking(aio.Client.get_entry)
+    get_json = _blocking(aio.Client.get_json)
+    exists = _blocking(aio.Client.exists)
+    multi_get = _blocking(aio.Client.multi_get)
+    multi_get_entries = _blocking(aio.Client.multi_get_entries)
+    put = _blocking(aio.Client.put)
+    put_json = _blocking(aio.Client.put_json)
+    compare_and_put = _blocking(aio.Client.compare_and_put)
+    get_and_put = _blocking(aio.Client.get_and_put)
+    append = _blocking(aio.Client.append)
+    touch = _blocking(aio.Client.touch)
+    delete = _blocking(aio.Client.delete)
+    compare_and_delete = _blocking(aio.Client.compare_and_delete)
+    delete_range = _blocking(aio.Client.delete_range)
+    batch = _blocking(aio.Client.batch)
+    add = _blocking(aio.Client.add)
+    next_sequence = _blocking(aio.Client.next_sequence)
+    get_sequence = _blocking(aio.Client.get_sequence)
+    reset_sequence = _blocking(aio.Client.reset_sequence)
+    scan_page = _blocking(aio.Client.scan_page)
 
     def scan(
         self,
@@ -181,32 +152,43 @@ class Client:
         reverse: bool = False,
         limit: int | None = None,
         keys_only: bool = False,
+        delimiter: Data = b"",
     ) -> Iterator[Entry]:
-        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time."""
-        scan = Scan(self._connection, to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
+        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time.
+
+        With a delimiter, each deeper level below the prefix is one row, whose revision is 0.
+        """
+        scan = Scan(self._session, prefix, start, end, delimiter, limit, reverse=reverse, keys_only=keys_only)
         while rows := run_blocking(scan.next()):
             yield from rows
 
+    @contextmanager
+    def view(self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b"") -> Iterator[View]:
+        """Opens a snapshot read of a range for a `with` block. Writes to it pause while it opens."""
+        view = run_blocking(OpenView.open(self._session, to_range(prefix, start, end)))
+        try:
+            yield View(view)
+        finally:
+            run_blocking(view.close())
+
     def transact(self, function: Callable[[Transaction], T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
-        self._connection.check_open()
-        with closing(Conflicts(self._connection)) as conflicts:
-            while True:
-                transaction = Transaction(self._connection, function, conflicts)
-                references = sys.getrefcount(transaction)
-                try:
-                    with transaction._run:
-                        result = function(transaction)
-                except Exception as error:
-                    if run_blocking(transaction._abort(error)):
-                        raise
-                else:
-                    is_shared = sys.getrefcount(transaction) > references
-                    if run_blocking(transaction._commit(result, is_shared=is_shared)):
-                        return result
-                finally:
-                    transaction._end()
-                run_blocking(conflicts.after_conflict(transaction._failed_key))
+        runs = Runs(self._session, function)
+        while True:
+            transaction = Transaction(self._session, runs)
+            references = sys.getrefcount(transaction)
+            try:
+                result = function(transaction)
+            except Exception as error:
+                if run_blocking(transaction._abort(error)):
+                    raise
+            else:
+                is_shared = sys.getrefcount(transaction) > references
+                if run_blocking(transaction._commit(result, is_shared=is_shared)):
+                    return result
+            finally:
+                transaction._has_ended = True
+            run_blocking(runs.after_conflict())
 
     @contextmanager
     def lock(
@@ -217,14 +199,14 @@ class Client:
         Callers that pass `fair` get the lock in the order of their arrival.
         Raises LockTimeoutError after `wait`, and LockLostError at the end of the block if the lock was lost.
         """
-        attempt = LockAttempt(self._connection, name, ttl=ttl, wait=wait, owner=owner)
-        lease = run_blocking(attempt.acquire(fair=fair))
+        holder = Holder(self._session, name, ttl, wait, owner, fair)
+        lock = run_blocking(holder.acquire())
         try:
-            yield Lock(lease)
+            yield lock
         finally:
-            was_held = run_blocking(lease.release())
+            was_held = run_blocking(holder.release(lock))
         if not was_held:
-            raise lost_in_block(lease)
+            raise lock._lost("was lost before the block ended")
 
     def watch(
         self,
@@ -242,8 +224,7 @@ class Client:
         With `from_now`, every write that begins after the first batch with `is_current` is delivered.
         Raises UnavailableError if no store responds within `duration` or, without a cursor, the client's timeout.
         """
-        request = pb.WatchRequest(cursor=cursor, from_now=from_now, keys_only=keys_only)
-        request.start_key, request.end_key = to_range(prefix, start, end)
-        with closing(Watch(self._connection, request, to_seconds(duration))) as watch:
+        bounds, seconds = to_range(prefix, start, end), to_seconds(duration)
+        with closing(Watch(self._session, bounds, cursor, seconds, from_now=from_now, keys_only=keys_only)) as watch:
             while batch := run_blocking(watch.next()):
                 yield batch

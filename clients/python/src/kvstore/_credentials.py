@@ -9,9 +9,6 @@ from pathlib import Path
 
 from ._errors import InvalidRequestError
 
-Headers = list[tuple[str, str]]
-PemFiles = list[bytes | None]
-
 _log = logging.getLogger("kvstore")
 
 
@@ -24,11 +21,10 @@ class Tls:
     key_file: str | Path | None = None
 
 
-def read_pem_files(tls: Tls) -> PemFiles:
-    """Returns the CA, the key and the certificate."""
-    files = (tls.ca_file, tls.key_file or tls.cert_file, tls.cert_file)
-    contents = [Path(file).read_bytes() if file else None for file in files]
-    # gRPC reports an unusable file only as a failure to connect.
+def context_of(tls: Tls) -> ssl.SSLContext:
+    for file in (tls.ca_file, tls.cert_file, tls.key_file):
+        if file:
+            Path(file).stat()  # The error of ssl would not name a missing file.
     try:
         context = ssl.create_default_context(cafile=tls.ca_file)
         if tls.cert_file or tls.key_file:
@@ -37,7 +33,9 @@ def read_pem_files(tls: Tls) -> PemFiles:
         raise InvalidRequestError(
             f"{tls} needs PEM files in ASCII, and the certificate's unencrypted key: {error}"
         ) from None
-    return contents
+    # From Python 3.13 on, the default rejects certificates that the stores and their other clients accept.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 class TokenSource:
@@ -46,11 +44,11 @@ class TokenSource:
     def __init__(self, token: str | Callable[[], str] | None) -> None:
         self.problem = ""
         self._token = token
-        self._last_good: Headers | None = None
+        self._last_good: str | None = None
 
-    def headers(self) -> Headers:
+    def header(self) -> str:
         try:
-            headers = self._read()
+            header = self._read()
         except Exception as error:
             if self._last_good is None:
                 raise
@@ -60,25 +58,24 @@ class TokenSource:
             self.problem = problem
             return self._last_good
         self.problem = ""
-        self._last_good = headers
-        return headers
+        self._last_good = header
+        return header
 
-    def may_replace(self, denied: Headers) -> bool:
+    def may_replace(self, denied: str) -> bool:
         """Whether another token than the denied one is there, or may be once it can be read."""
-        return self.headers() != denied or bool(self.problem)
+        return self.header() != denied or bool(self.problem)
 
-    def _read(self) -> Headers:
+    def _read(self) -> str:
         try:
             token = self._token() if callable(self._token) else self._token
         except UnicodeDecodeError as error:
             # The error's own text quotes a byte of the token.
             raise InvalidRequestError(f"the token is not {error.encoding} ({error.reason}): save it as UTF-8") from None
         if token is None:
-            return []
+            return ""
         if not isinstance(token, str):
             raise TypeError(f"a token is a str, or a plain function that returns one, not {type(token).__name__}")
         token = token.lstrip("\ufeff").strip()
-        # gRPC would quote an invalid header in its error.
         if not re.fullmatch(r"[!-~]{1,256}", token):
             raise InvalidRequestError("a token is one word of 1 to 256 ASCII characters, and its file is in UTF-8")
-        return [("authorization", f"Bearer {token}")]
+        return f"Authorization: Bearer {token}\r\n"

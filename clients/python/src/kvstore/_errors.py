@@ -56,3 +56,7 @@ class LockLostError(KvError):
 
 class ClaimLostError(KvError):
     """The job is completed already, or its claim has expired. Nothing was written."""
+
+
+class ViewLostError(KvError):
+    """No store has a part of the view any more. Open another one."""

@@ -2,80 +2,70 @@
 
 import math
 from collections.abc import Iterable
+from urllib.parse import urlencode
 
-from ._connection import Connection
 from ._errors import InvalidRequestError
-from ._page_token import rest_after, token_after
-from ._proto import kv_pb2 as pb
-from ._values import Data, Duration, Entry, KeyRange, Page, ReadFrom, to_bytes, to_entry, to_number, to_seconds
+from ._exchange import Route
+from ._session import Session
+from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_entries, to_range, to_seconds
 
-KEYS_PER_CALL = 1000
+_SCAN = Route("POST /v1/scan?")
+
+# A caller may want only the first rows.
+_FIRST_PAGE_ROWS = 1000
+_PAGE_ROWS = 9999
 
 
 class Scan:
     def __init__(
-        self, connection: Connection, bounds: tuple[bytes, bytes], *, reverse: bool, limit: int | None, keys_only: bool
+        self,
+        session: Session,
+        prefix: Data | KeyRange | None,
+        start: Data,
+        end: Data,
+        delimiter: Data,
+        limit: int | None,
+        **flags: bool,
     ) -> None:
-        self._connection = connection
-        self._request = pb.ScanRequest(start_key=bounds[0], end_key=bounds[1], reverse=reverse, keys_only=keys_only)
-        self._left = math.inf if limit is None else limit
+        self.token: str | None = None  # Of the rows after those that were returned.
+        self._session, self._left = session, math.inf if limit is None else limit
+        self._page_rows = _FIRST_PAGE_ROWS
+        self._form: dict[str, object] = {name: "" for name, is_set in flags.items() if is_set}
+        if not to_bytes(delimiter):
+            self._form |= to_range(prefix, start, end)._asdict()
+        elif isinstance(prefix, KeyRange) or start or end:
+            raise InvalidRequestError("a scan with a delimiter takes a prefix, and no other bounds")
+        else:
+            self._form |= {"prefix": to_bytes(prefix or b""), "delimiter": to_bytes(delimiter)}
 
     async def next(self) -> list[Entry]:
-        """Returns the next rows; empty = the scan has ended."""
-        while self._left > 0:
-            self._request.limit = int(min(self._left, KEYS_PER_CALL))
-            page = await self._connection.call("Scan", self._request, pb.ScanResponse)
-            self._left = self._left - len(page.rows) if page.more else 0
-            if self._request.reverse:
-                self._request.end_key = page.next_key
-            else:
-                self._request.start_key = page.next_key
-            if page.rows:
-                return [to_entry(row.key, row) for row in page.rows]
-        return []
+        """Returns the next rows; none = the scan has ended."""
+        if self._left <= 0:
+            return []
+        form = self._form | {"limit": int(min(self._left, self._page_rows)), "continuation": self.token or ""}
+        page = await self._session.call(_SCAN, urlencode(form).encode())
+        self.token, self._page_rows = page["continuation"], _PAGE_ROWS
+        self._left = self._left - len(page["rows"]) if self.token else 0
+        return to_entries(page["rows"])
 
 
-async def read_page(
-    connection: Connection, bounds: KeyRange, token: str | None, *, reverse: bool, limit: int, keys_only: bool
-) -> Page:
-    if to_number(limit) < 1:
-        raise InvalidRequestError(f"a page has 1 row or more, not {limit}")
-    # One more row shows whether there is another page.
-    scan = Scan(
-        connection, rest_after(bounds, token, reverse=reverse), reverse=reverse, limit=limit + 1, keys_only=keys_only
-    )
-    rows: list[Entry] = []
-    while more := await scan.next():
-        rows += more
-    return Page(rows[:limit], token_after(rows[limit - 1].key, reverse=reverse) if len(rows) > limit else None)
-
-
-async def read_many(
-    connection: Connection,
-    keys: Iterable[Data],
-    read_from: ReadFrom,
-    max_staleness: Duration,
-    *,
-    exists_only: bool = False,
-) -> list[Entry | None]:
+def to_keys(keys: Iterable[Data]) -> list[bytes]:
     if isinstance(keys, str):
         raise TypeError("multi_get takes a list of keys")
+    return list(map(to_bytes, keys))
+
+
+def keys_field(keys: list[bytes], first: int) -> bytes:
+    """The keys from this place on, as many as one request takes."""
+    page = keys[first : first + 1000]
+    page = page[:100] if sum(map(len, page)) > 1 << 20 else page
+    return b'"key_encoding":"base64","keys":[%b]' % b",".join(map(quoted, page))
+
+
+def staleness_field(read_from: ReadFrom, max_staleness: Duration) -> bytes:
     if read_from not in ("leader", "nearest"):
         raise InvalidRequestError(f'read_from is "leader" or "nearest", not {read_from!r}')
     staleness = to_seconds(max_staleness)
     if not staleness >= 0 or (staleness and read_from == "leader"):
         raise InvalidRequestError('max_staleness is 0 or more, and needs read_from="nearest"')
-    request = pb.MultiGetRequest(
-        mode=pb.READ_MODE_LEASE if read_from == "leader" else pb.READ_MODE_READ_INDEX,
-        max_staleness_ms=int(min(staleness * 1000, 2**32 - 1)),
-        exists_only=exists_only,
-    )
-    wanted = list(map(to_bytes, keys))
-    entries: list[Entry | None] = []
-    while rest := wanted[len(entries) : len(entries) + KEYS_PER_CALL]:
-        request.keys[:] = rest
-        response = await connection.call("MultiGet", request, pb.MultiGetResponse)
-        entries += (
-            to_entry(key, read) if read.found else None for key, read in zip(rest, response.results, strict=False)
-        )
-    return entries
+    return b"" if read_from == "leader" else b',"max_staleness_ms":%d' % min(staleness * 1000, 2**32 - 1)

@@ -1,245 +1,259 @@
-"""Which cluster a connection uses. It is replaced when another site becomes the primary (Site law).
+"""Which cluster a client uses, and at which addresses. It is replaced when another site becomes the primary (Site law).
 
-After the first response, the seeds are asked only when there is a reason. A thread does that, so no call waits for it.
+Threads ask the seeds, so that no call waits for a name or a frozen store. The stores of a site that is no primary
+reject keys themselves, so no choice here can show their data.
 """
 
-import copy
 import logging
 import math
 import os
-import threading
+import random
+import socket
 import time
 import weakref
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field
+from typing import Any
 
-from ._cluster import Cluster, OpenSite
-from ._credentials import Headers
-from ._errors import InvalidRequestError
-from ._failure import NO_GATEWAY, Failure
-from ._proto import kv_pb2 as pb
-from ._seed import Seed
-from ._site_map import Report, SiteMap
+from ._exchange import CLUSTER, Call, Exchange
+from ._failure import Failure
+from ._process import Process
+from ._seeds import Cluster, OpenSite, Store, host_of
 from ._waiting import Signal, run_in_thread
 
-LOOKUP = pb.RoutesRequest(stores_only=True, from_store=True).SerializeToString()
+_SURVEY_SECONDS = 1
+_ASK_SECONDS = 10
+_NEAR_SECONDS = 0.01
 
-_ASK_SECONDS = 1
-
-# Between two surveys: while calls wait for a primary, while stores do not respond, while another site may take over,
-# and while a seed has not told its cluster.
-_WAITING_SECONDS = 0.1
-_OUTAGE_SECONDS = 0.5
+# Between two surveys: while calls wait for a site, while another may take over, and while a seed has never responded.
+WAITING_SECONDS = 0.1
 _RIVAL_SECONDS = 2
 _UNKNOWN_SECONDS = 10
+
+_NO_GATEWAY = (
+    "it does not speak this client's protocol: it is a store before 0.8.0, a load balancer in gRPC mode, "
+    "or not a store's client port with these TLS settings"
+)
 
 _log = logging.getLogger("kvstore")
 
 
-class Sites:
-    def __init__(self, sites: list[OpenSite], closed: Signal, *, any_site: bool) -> None:
-        self.cluster = Cluster(sites[0])
-        self.moves = 0  # How often the connection has left a cluster.
-        self.has_news = Signal()  # Is set and replaced after each decision.
-        self._sites = sites
-        self._closed = closed
-        self._map = SiteMap(
-            [seed for site in sites for seed in site.addresses],
-            has_several_sites=len(sites) > 1,
-            any_site=any_site,
-        )
-        self._is_denied = False
-        self._silences: dict[str, str] = {}
-        self._mute: dict[Seed, tuple[Headers, float]] = {}
-        self._locks_by_pid: dict[int, threading.RLock] = {}
-        self._pause = math.inf  # The next survey begins so long after the last has ended.
-        self._surveyed = -math.inf
-        self._surveyor_pid = 0
-        self._wake = Signal()
+@dataclass
+class _Report:
+    """What the stores of one cluster have said about it."""
 
-    @property
-    def needs_survey(self) -> bool:
-        """Whether one more response cannot decide it."""
-        return self._map.has_several_sites or bool(self._map.reports) or self._may_be_known_elsewhere
+    is_primary: bool = True
+    term: int = -1  # No store has told one yet.
+    named_ids: set[str] = field(default_factory=set)
+
+
+class Sites:
+    def __init__(self, sites: list[OpenSite], process: Callable[[], Process], closed: Signal, any_site: bool) -> None:
+        self.cluster: Cluster | None = None
+        self.moves = 0  # How often the client has left a cluster.
+        self._process, self._closed, self._any_site = process, closed, any_site
+        self._sites = sites
+        self._stores: dict[tuple[OpenSite, str], list[Store]] = {(one, seed): [] for one in sites for seed in one.seeds}
+        self._reports: dict[str, _Report] = {}
+        self._term = -1  # That of the primary in use. It never falls.
+        self._unresolved: dict[str, str] = {}
+        self._asking: set[tuple[int, object]] = set()
+        self._pause, self._surveyed_at, self._surveyor_pid = math.inf, -math.inf, 0
+        self._wanted, self._decided = Signal(), Signal()
 
     @property
     def may_move(self) -> bool:
-        """Whether a call that a site rejects as no primary should wait for another."""
-        with self._lock():
-            return self._map.may_move
+        """Whether the client would follow another site, and a seed may lead to one."""
+        is_direct = all(any(store.is_direct for store in stores) for stores in self._stores.values())
+        return not self._any_site and not (is_direct and len(self._reports) == len(self._sites) == 1)
 
     @property
     def is_replaced(self) -> bool:
-        """Whether a new cluster has taken the addresses of the client's."""
-        with self._lock():
-            return self._map.is_replaced
+        """Whether every seed leads to a cluster that is unrelated to the one in use."""
+        reached = [{store.cluster_id for store in stores} - {""} for stores in self._stores.values()]
+        return self.cluster is not None and all(
+            ids and ids.isdisjoint(self._family(self.cluster.id)) for ids in reached
+        )
 
-    @property
-    def _may_be_known_elsewhere(self) -> bool:
-        """A seed has denied the client, whose user may exist only at the site of another seed."""
-        return self._is_denied and len(self._sites[0].addresses) > 1 and not self._map.is_surveyed
+    async def wait_for_choice(self, seconds: float) -> Failure | None:
+        """Waits for the end of a survey. Returns why no cluster is chosen, if that is so."""
+        if len(self._sites) == 1:
+            self._sites[0].token.header()  # The caller gets the error of its token function.
+        decided = self._decided
+        self.want_survey(WAITING_SECONDS)
+        await decided.wait(min(seconds, _SURVEY_SECONDS))
+        with self._process().lock:
+            return None if self.cluster else self._why_no_choice(is_surveyed=decided.is_set)
 
-    def may_send(self, credentials: Headers) -> bool:
-        """A store that does not tell its cluster gets the call as it is, which then reports the true cause."""
-        if self.cluster.id:
-            return True
-        denied, until = self._mute.get(self.cluster.current, ([], 0.0))
-        may_find_site = bool(self._map.reports) or self._may_be_known_elsewhere
-        return denied == credentials and time.monotonic() < until and not may_find_site
-
-    def describe(self) -> Failure:
-        """Why no site is chosen."""
-        with self._lock():
-            facts = [*map(str, self._map.reports.values()), *map(": ".join, self._silences.items())]
-        advice = "To use a site that is no primary, pass its seeds and any_site=True"
-        return Failure("unavailable", f"no site is known to be the primary: {'; '.join(facts)}. {advice}")
-
-    def check_seeds(self) -> None:
-        """Raises if the seeds lead to clusters that exclude each other."""
-        with self._lock():
-            if conflict := self._map.find_conflict():
-                raise InvalidRequestError(conflict)
-
-    def take(self, seed: Seed, credentials: Headers, outcome: bytes | Failure) -> Failure | None:
-        """Takes the outcome of a lookup. Returns its failure, if that is worth another attempt."""
-        routes = pb.RoutesResponse.FromString(outcome) if isinstance(outcome, bytes) else pb.RoutesResponse()
-        failure = outcome if isinstance(outcome, Failure) else None
-        if routes.region_error.WhichOneof("kind") in ("not_ready", "server_is_busy"):
-            failure = Failure("unavailable", routes.region_error.message)
-        with self._lock():
-            if routes.cluster_id and not routes.HasField("region_error"):
-                self._silences.pop(str(seed), None)
-                self._map.add((seed.address, seed.machine), routes)
-                self._decide()
-                return None
-            self._silences[str(seed)] = failure.reason if failure else routes.region_error.message
-            if failure is None or failure.is_final or failure is NO_GATEWAY:
-                self._is_denied = self._is_denied or (failure is not None and failure.kind == "unauthenticated")
-                self._mute[seed] = (credentials, time.monotonic() + _UNKNOWN_SECONDS)
-                return None
-        return failure
-
-    def finished_moves(self) -> int:
-        """Waits for a move in progress, so that no later call goes to a cluster that this count has left."""
-        with self._lock():
-            return self.moves
-
-    def on_waiting(self) -> None:
-        self._want(_OUTAGE_SECONDS)
-
-    def on_failure(self, failure: Failure) -> None:
-        if failure.kind == "not_primary" or "kv-cluster" in failure.trailers:
-            self._want(_WAITING_SECONDS)
-        elif failure.kind in ("unreachable", "in_doubt", "unavailable") and self.cluster.id:
-            with self._lock():
-                if self._map.may_have_other_seeds:
-                    self._want(_OUTAGE_SECONDS)
-
-    def close(self) -> None:
-        self._wake.set()
-        for site in self._sites:
-            site.seeds.close()
-
-    def reopened(self, closed: Signal) -> "Sites":
-        """Returns the same sites and the same choice, with connections of their own."""
-        sites = [replace(site, seeds=site.seeds.copy()) for site in self._sites]
-        other = Sites(sites, closed, any_site=self._map.any_site)
-        with self._lock():
-            other._map = copy.deepcopy(self._map)
-            other.moves = self.moves
-            used = self.cluster
-        other.cluster = Cluster(other._sites[self._sites.index(used.site)], used.id)
-        other.cluster.foreign, other.cluster.headers = used.foreign, used.headers
-        seeds = other.cluster.seeds
-        other.cluster.current = next((seed for seed in seeds if str(seed) == str(used.current)), seeds[0])
-        return other
-
-    def _lock(self) -> threading.RLock:
-        """A child process must not wait for its parent's threads."""
-        return self._locks_by_pid.setdefault(os.getpid(), threading.RLock())
-
-    def _decide(self) -> None:
-        if chosen := self._map.choose():
-            self._use(chosen)
-        if self._map.may_have_rival:
-            self._want(_RIVAL_SECONDS)
-        elif self._map.current and self._has_silent_seed():
-            self._want(_UNKNOWN_SECONDS)
-        news, self.has_news = self.has_news, Signal()
-        news.set()
-
-    def _has_silent_seed(self) -> bool:
-        """Whether a seed that may be another site's has not told its cluster."""
-        heard = {address for address, _ in self._map.by_machine}
-        return self._map.may_move and not heard.issuperset(self._sites[0].addresses)
-
-    def _use(self, chosen: Report) -> None:
-        before = cluster = self.cluster
-        machines = self._map.by_machine
-        if chosen.cluster_id != before.id:
-            own = {address for (address, _), report in machines.items() if report is chosen}
-            cluster = Cluster(next(site for site in self._sites if own.intersection(site.addresses)), chosen.cluster_id)
-            cluster.current = before.current if cluster.site is before.site else cluster.current
-        cluster.foreign = frozenset(machine for machine, report in machines.items() if report is not chosen)
-        cluster.require(any_site=self._map.any_site)
-        if before.id not in (0, cluster.id):
-            _log.warning("cluster %016x has taken the place of cluster %016x", cluster.id, before.id)
-            self.moves += 1
-        self.cluster = cluster
-        for stream in [] if cluster is before else list(before.streams):
-            stream.close()
-
-    def _want(self, pause: float) -> None:
-        with self._lock():
+    def want_survey(self, pause: float) -> None:
+        """The next one begins so long after the end of the last."""
+        with self._process().lock:
             if pause < self._pause:
                 self._pause = pause
-                self._wake.set()
+                self._wanted.set()
             if self._surveyor_pid != os.getpid() and not self._closed.is_set:
                 with suppress(RuntimeError):  # No thread can be started.
                     run_in_thread("kvstore-sites", _keep_surveying(weakref.ref(self), os.getpid()))
                     self._surveyor_pid = os.getpid()
 
+    def close(self) -> None:
+        self._wanted.set()
+        self._decided.set()
+
+    def _all(self) -> list[Store]:
+        return [store for stores in self._stores.values() for store in stores]
+
+    def _family(self, cluster_id: str) -> list[str]:
+        """The cluster, and all that are paired with it, also through others."""
+        family, reports = [cluster_id], self._reports.copy()
+        for member in family:
+            named = reports[member].named_ids
+            family += [other for other in reports if other not in family and named & reports[other].named_ids]
+        return family
+
+    def _find_conflict(self) -> str | None:
+        reached = [store for store in self._all() if store.cluster_id]
+        allowed = [one.cluster_id for one in reached[:1]]
+        allowed = self._family(allowed[0]) if allowed and not self._any_site else allowed
+        if not (other := next((store for store in reached if store.cluster_id not in allowed), None)):
+            return None
+        both = f"{reached[0].seed} leads to cluster {allowed[0]}, and {other.seed} to cluster {other.cluster_id}"
+        if self._any_site:
+            return f"the seeds lead to several clusters: {both}. To use any site, give the seeds of only one"
+        return (
+            f"the seeds lead to unrelated clusters: {both}. Give those of one cluster, or of a primary and its standbys"
+        )
+
+    def _why_no_choice(self, *, is_surveyed: bool) -> Failure:
+        failures = {store.seed: store.failure for store in self._all() if store.failure}
+        if is_surveyed and (conflict := self._find_conflict()):
+            return Failure("invalid", conflict, "never")
+        if is_surveyed and not self._reports and (final := [one for one in failures.values() if one.retry == "never"]):
+            return final[0]
+        facts = [f"{seed}: {failure.reason}" for seed, failure in failures.items()] + [*self._unresolved.values()]
+        if self._reports:
+            facts += [f"cluster {id} is {'a' if one.is_primary else 'no'} primary" for id, one in self._reports.items()]
+            facts.append("no site is known to be the primary. To use another, pass its seeds and any_site=True")
+        return Failure("unavailable", "; ".join(facts) or "no seed has responded")
+
+    def _choose(self) -> str | None:
+        """Of a pair of sites, the primary with the highest term counts."""
+        reached = [store.cluster_id for store in self._all() if store.cluster_id]
+        if self.cluster is None and (not reached or self._find_conflict()):
+            return None
+        own = self.cluster.id if self.cluster else reached[0]
+        if not self.may_move:
+            return own
+        terms = {id: self._reports[id].term for id in self._family(own) if self._reports[id].is_primary}
+        if self.cluster is not None:
+            return max([own, *(id for id in terms if terms[id] > self._term)], key=lambda id: terms.get(id, -2))
+        newest = [id for id in terms if terms[id] == max(terms.values())]
+        return newest[0] if len(newest) == 1 else None
+
+    def _decide(self, *, has_times: bool) -> None:
+        chosen, cluster = self._choose(), self.cluster
+        if chosen and (stores := [store for store in self._all() if store.cluster_id == chosen]):
+            best = min(store.seconds for store in stores)
+            near = [store for store in stores if store.seconds <= 2 * best + _NEAR_SECONDS]
+            if cluster is None or cluster.id != chosen:
+                header = f"Kv-Cluster: {chosen}\r\nKv-Any-Site: true" if self._any_site else f"Kv-Primary: {chosen}"
+                if cluster is not None:
+                    _log.warning("cluster %s has taken the place of cluster %s", chosen, cluster.id)
+                    self.moves += 1
+                self.cluster = Cluster(chosen, header + "\r\n", stores, random.choice(near))
+            else:
+                cluster.stores = stores
+                if cluster.current not in (near if has_times else stores):
+                    cluster.current = random.choice(near)
+            if self._reports[chosen].is_primary:
+                self._term = max(self._term, self._reports[chosen].term)
+        if self.cluster is None:
+            return
+        if self.may_move and (len(self._sites) > 1 or sum(len(one.named_ids) for one in self._reports.values()) > 1):
+            self.want_survey(_RIVAL_SECONDS)
+        elif not all(any(store.cluster_id for store in stores) for stores in self._stores.values()):
+            self.want_survey(_UNKNOWN_SECONDS)
+        decided, self._decided = self._decided, Signal()
+        decided.set()
+
     async def _survey_if_due(self) -> tuple[Signal, float] | None:
         """Returns how long to wait for the next survey, and what ends that wait; None = none is wanted."""
-        with self._lock():
+        with self._process().lock:
             if self._closed.is_set or self._pause == math.inf:
                 self._surveyor_pid = 0
                 return None
-            self._wake = Signal()
-            if (left := self._surveyed + self._pause - time.monotonic()) > 0:
-                return self._wake, left
+            self._wanted = Signal()
+            if (left := self._surveyed_at + self._pause - time.monotonic()) > 0:
+                return self._wanted, left
             self._pause = math.inf
-        await self._survey()
-        return self._wake, 0
-
-    async def _survey(self) -> None:
-        asked = []
-        for site in self._sites:
-            await site.seeds.resolve_all()
-            for seed in site.seeds.all():
-                asked.append(Signal())
-                try:
-                    run_in_thread("kvstore-site", self._ask(site, seed, asked[-1]))
-                except RuntimeError:  # No thread can be started.
-                    await self._ask(site, seed, asked[-1])
+        asked = [self._begin(seed, self._ask_seed) for seed in self._stores]
+        deadline = time.monotonic() + _SURVEY_SECONDS
         for done in asked:
-            await done.wait()
-        with self._lock():
-            self._surveyed = time.monotonic()
-            self._map.is_surveyed = True
-            if not self._map.reports and (mute := next(iter(self._mute), None)):
-                self.cluster = Cluster(next(site for site in self._sites if mute.address in site.addresses))
-                self.cluster.current = mute
-            self._decide()
+            await done.wait(deadline - time.monotonic())
+        with self._process().lock:
+            self._surveyed_at = time.monotonic()
+            self._decide(has_times=True)
+            decided, self._decided = self._decided, Signal()
+        decided.set()
+        return self._wanted, 0
 
-    async def _ask(self, site: OpenSite, seed: Seed, done: Signal) -> None:
+    def _begin(self, subject: Any, ask: Callable[[Any], Awaitable[None]]) -> Signal:
+        """Runs a question in a thread, unless the last one of this kind is still open."""
+        done, question = Signal(), (os.getpid(), subject)
+
+        async def run() -> None:
+            try:
+                await ask(subject)
+            finally:
+                self._asking.discard(question)
+                done.set()
+
+        with self._process().lock, suppress(RuntimeError):  # No thread can be started.
+            if question not in self._asking:
+                self._asking.add(question)
+                run_in_thread("kvstore-seed", run())
+                return done
+        done.set()
+        return done
+
+    async def _ask_seed(self, key: tuple[OpenSite, str]) -> None:
+        """A name stands for all its addresses."""
+        site, seed = key
+        known = {store.machine: store for store in self._stores[key]}
         try:
-            credentials = site.token.headers()
-            self.take(seed, credentials, await seed.ask_routes(LOOKUP, credentials, _ASK_SECONDS))
+            found = socket.getaddrinfo(host_of(seed), int(seed.rpartition(":")[2]), type=socket.SOCK_STREAM)
+            self._stores[key] = [known.get(one[4]) or Store(site, seed, one[0], one[4]) for one in found]
+            self._unresolved.pop(seed, None)
+        except (OSError, UnicodeError, OverflowError) as error:
+            self._unresolved[seed] = f"{seed}: {error}"
+        deadline = time.monotonic() + _SURVEY_SECONDS
+        for done in [self._begin(store, self._ask_store) for store in self._stores[key]]:
+            await done.wait(deadline - time.monotonic())
+
+    async def _ask_store(self, store: Store) -> None:
+        began, store.seconds = time.monotonic(), math.inf
+        store.failure = store.failure or Failure("unavailable", "no response in time")
+        call = Call(CLUSTER, b"", _ASK_SECONDS, began + _ASK_SECONDS)
+        try:
+            token = store.site.token.header()
+            anyone = Cluster("", "", [store], store)
+            await Exchange(self._process(), anyone, token, call, lambda _: self._closed.is_set).finish(call)
         except Exception as error:
-            self._silences[str(seed)] = f"{type(error).__name__}: {error}"
-        finally:
-            done.set()
+            call.outcome = Failure("unavailable", f"{type(error).__name__}: {error}")
+        if not isinstance(said := call.outcome, dict):
+            is_foreign = said is not None and said.kind in ("foreign", "in_doubt", "no_route")
+            store.failure = Failure("unavailable", f"{_NO_GATEWAY} ({said.reason})") if said and is_foreign else said
+            return
+        with self._process().lock:
+            report = self._reports.setdefault(said["id"], _Report(named_ids={said["id"]}))
+            if (site := said.get("site")) and int(site["term"]) >= report.term:
+                report.is_primary, report.term = site["is_primary"], int(site["term"])
+                report.named_ids = report.named_ids.union(site["partners"])
+            store.cluster_id, store.is_direct, store.failure = said["id"], said["address"] == store.seed, None
+            store.seconds = math.inf if said["not_ready"] else time.monotonic() - began
+            if self.cluster is not None:
+                self._decide(has_times=False)
 
 
 async def _keep_surveying(sites: "weakref.ref[Sites]", pid: int) -> None:

@@ -1,14 +1,15 @@
-"""Results, and the conversion of arguments to messages."""
+"""Results, and the conversion of arguments to JSON."""
 
 import json
 import math
 import operator
+from binascii import a2b_base64, b2a_base64
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Literal, NamedTuple, SupportsFloat
 
 from ._errors import InvalidRequestError
-from ._proto import kv_pb2 as pb
+from ._http import Message
 
 Data = str | bytes
 Duration = float | timedelta
@@ -45,8 +46,7 @@ class KeyRange(NamedTuple):
         return self.start <= key and (not self.end or key < self.end)
 
 
-@dataclass(frozen=True, slots=True)
-class Entry:
+class Entry(NamedTuple):
     """A key with its value. `ttl` is the remaining time in seconds; None = the key does not expire."""
 
     key: bytes
@@ -100,7 +100,6 @@ def to_bytes(data: Data) -> bytes:
 
 
 def to_number(number: int) -> int:
-    """A message would take None as 0."""
     if not -(2**63) <= operator.index(number) < 2**63:
         raise InvalidRequestError(f"{number} is not a 64-bit integer")
     return number
@@ -158,41 +157,78 @@ def from_json(value: bytes | None) -> Any:
     return None if value is None else json.loads(value)
 
 
-def to_entry(key: bytes, read: pb.GetResponse | pb.GetResult | pb.KeyValue) -> Entry:
-    return Entry(key, read.value, read.revision, read.ttl_ms / 1000 or None)
+def quoted(data: bytes) -> bytes:
+    return b'"%b"' % b2a_base64(data, newline=False)
 
 
-def to_batch(response: pb.WatchResponse) -> Batch:
-    kinds: tuple[ChangeKind, ...] = ("put", "delete", "range_deleted", "reset")
-    changes = [Change(kinds[c.kind], c.key, c.value, c.revision, c.end_key) for c in response.changes]
-    return Batch(changes, response.cursor, response.is_current, response.is_folded)
+def field_of(name: bytes, data: Data) -> bytes:
+    """A key or value as two fields of a JSON object."""
+    return b'"%b":"%b","%b_encoding":"base64"' % (name, b2a_base64(to_bytes(data), newline=False), name)
 
 
-def put_of(key: Data, value: Data, ttl: Duration | None, keep_ttl: bool = False) -> pb.Mutation:
-    kind = pb.MUTATION_KIND_PUT if ttl is None else pb.MUTATION_KIND_PUT_EXPIRING
-    if keep_ttl:
-        kind = pb.MUTATION_KIND_PUT_KEEPING_TTL
-    return pb.Mutation(kind=kind, key=to_bytes(key), value=to_bytes(value), ttl_ms=to_ttl_ms(ttl))
+def range_of(bounds: KeyRange) -> bytes:
+    return b"%b,%b" % (field_of(b"start", bounds.start), field_of(b"end", bounds.end))
 
 
-def delete_of(key: Data) -> pb.Mutation:
-    return pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key))
-
-
-def condition_of(key: Data, expected: Entry | Data | None) -> pb.Mutation:
-    """Checks that the key has the entry's revision, has the value, or is absent (None)."""
+def condition_of(expected: Entry | Data | None) -> bytes:
+    """The fields of a check: the key has the entry's revision, has the value, or is absent (None)."""
     if isinstance(expected, Entry):
-        return check_of(key, expected.revision)
-    return check_of(key, None if expected is None else to_bytes(expected))
+        return b'"revision":%d' % expected.revision
+    return b'"absent":true' if expected is None else field_of(b"value", expected)
 
 
-def check_of(key: Data, expected: Data | int | None) -> pb.Mutation:
-    """`expected` is a value, a revision, or None for an absent key."""
-    check = pb.Mutation(kind=pb.MUTATION_KIND_CHECK, key=to_bytes(key))
-    if expected is None:
-        check.expected.absent = True
-    elif isinstance(expected, int):
-        check.expected.revision = expected
-    else:
-        check.expected.value = to_bytes(expected)
-    return check
+class Write(NamedTuple):
+    """One operation of a batch or a transaction."""
+
+    op: bytes
+    key: bytes
+    value: bytes | None = None
+    by: int | None = None
+    ttl_ms: int = 0
+    keeps_ttl: bool = False
+
+    @staticmethod
+    def put(key: Data, value: Data, ttl: Duration | None, keep_ttl: bool) -> "Write":
+        return Write(b"put", to_bytes(key), to_bytes(value), None, to_ttl_ms(ttl), bool(keep_ttl))
+
+    def to_json(self) -> bytes:
+        """Without the closing brace."""
+        text = b'{"op":"%b",%b' % (self.op, field_of(b"key", self.key))
+        text += b"" if self.value is None else b"," + field_of(b"value", self.value)
+        text += b"" if self.by is None else b',"by":%d' % self.by
+        text += b',"ttl_ms":%d' % self.ttl_ms if self.ttl_ms else b""
+        return text + b',"keep_ttl":true' if self.keeps_ttl else text
+
+
+def bytes_in(message: Message, name: str) -> bytes:
+    text: str = message.get(name, "")
+    return a2b_base64(text) if name + "_encoding" in message else text.encode()
+
+
+def to_entry(key: bytes, row: Message | None) -> Entry | None:
+    return Entry(key, bytes_in(row, "value"), row["revision"], row.get("ttl_ms", 0) / 1000 or None) if row else None
+
+
+def to_entries(rows: list[Message]) -> list[Entry]:
+    """The hot loop of a scan. A row without a revision stands for a level below a delimiter."""
+    new, decode = tuple.__new__, a2b_base64
+    return [
+        new(
+            Entry,
+            (
+                decode(row["key"]) if "key_encoding" in row else row["key"].encode(),
+                decode(row["value"]) if "value_encoding" in row else row.get("value", "").encode(),
+                row.get("revision", 0),
+                row["ttl_ms"] / 1000 if "ttl_ms" in row else None,
+            ),
+        )
+        for row in rows
+    ]
+
+
+def to_batch(message: Message) -> Batch:
+    changes = [
+        Change(one["kind"], bytes_in(one, "key"), bytes_in(one, "value"), one["revision"], bytes_in(one, "end"))
+        for one in message["changes"]
+    ]
+    return Batch(changes, message["cursor"], message["is_current"], message["is_folded"])

@@ -1,150 +1,195 @@
-"""A watch that resumes from its cursor after a failure."""
+"""Watches, which resume from their cursor after a failure. Equal watches share one stream."""
 
 import logging
-import math
-import os
 import time
+from collections import deque
+from urllib.parse import urlencode
 
-from ._connection import Connection
-from ._failure import NO_RESPONSE, Failure
+from ._errors import UnavailableError
+from ._exchange import SILENCE_SECONDS, WATCH, Call
+from ._http import Message, wait_for
 from ._process import check_not_forked
-from ._proto import kv_pb2 as pb
-from ._retries import Retries
-from ._seed import Stream
-from ._values import Batch, to_batch
+from ._session import Session
+from ._values import Batch, KeyRange, to_batch
+from ._waiting import Signal, back_off, let_others_join
 
-_RESUME_SECONDS = 8
-_LONGER_WAITS_MAX = 8
-_BUSY_SECONDS_MIN = 0.2
-_BUSY_SECONDS_MAX = 2
+# A watch that falls further behind the others of its stream gets one of its own.
+_BATCHES_MAX = 64
 
 _log = logging.getLogger("kvstore")
+
+
+class _Feed:
+    """One stream. Whichever of its watches needs the next batch reads it for all."""
+
+    def __init__(self, session: Session, subject: bytes, cursor: str) -> None:
+        self.batches = deque[Batch](maxlen=_BATCHES_MAX)
+        self.count = self.watch_count = 0
+        self.is_busy = False
+        self.changed = Signal()
+        self.successor: tuple[_Feed, int] | None = None  # Where its watches continue.
+        self._session, self._process = session, session.process()
+        self._subject, self._cursor = subject, cursor
+        self._call: Call | None = None
+        self._cluster = session.sites.cluster
+        self._has_warned = False
+
+    async def read(self, ends: float) -> None:
+        """Returns with a batch, at the end, or after a failure that another attempt may get past."""
+        try:
+            if message := await (self._receive(self._call, ends) if self._call else self._open(ends)):
+                self._add(to_batch(message))
+        finally:
+            self.is_busy = False
+            self.wake()
+
+    def wake(self) -> None:
+        changed, self.changed = self.changed, Signal()
+        changed.set()
+
+    def close(self) -> None:
+        """Only its reader closes the socket, which an event loop may be watching."""
+        if call := self._call:
+            call.deadline, self._call = 0, None
+            if call.stream:
+                call.stream.interrupt()
+
+    async def _open(self, ends: float) -> Message | None:
+        session, start = self._session, (self._subject, self._cursor)
+        # A duration that is shorter than a round trip must not look like an outage.
+        seconds = min(session.timeout, max(ends - time.monotonic(), 0 if self.count else SILENCE_SECONDS))
+        began = time.monotonic()
+        await let_others_join()
+        async with self._process.turn(start, began + seconds):
+            # A later watch has to see the writes before its start.
+            with self._process.lock:
+                if not self._cursor and self._process.feeds.get(start) is self:
+                    del self._process.feeds[start]
+            body = self._subject + b"&" + urlencode({"cursor": self._cursor}).encode()
+            call = self._call = session.new_call(WATCH, body, timeout=max(seconds, 0.001))
+            try:
+                message = await session.run(call)
+            except UnavailableError as error:
+                return self._on_outage(error, is_over=time.monotonic() >= ends)
+            finally:
+                self._call = call if call.stream and self._call else None
+        if self._has_warned:
+            _log.info("the watch of %r has resumed", self._subject)
+        self._cluster, self._has_warned = session.sites.cluster, False
+        return message
+
+    def _on_outage(self, error: UnavailableError, *, is_over: bool) -> Message | None:
+        if self._session.closed.is_set or not self.watch_count:
+            return None
+        if not self._cursor or error.kind == "replaced" or (is_over and not self.count):
+            raise error
+        if not self._has_warned and not is_over:
+            _log.warning("no store serves the watch of %r, retrying: %s", self._subject, error)
+        self._has_warned = True
+        return None
+
+    async def _receive(self, call: Call, ends: float) -> Message | None:
+        assert call.stream and call.store and self._cluster
+        stream = call.stream
+        try:
+            while not stream.messages and self._cluster is self._session.sites.cluster:
+                if (now := time.monotonic()) >= ends:
+                    return None
+                await wait_for([stream], min(ends, stream.moved_at + SILENCE_SECONDS) - now)
+                check_not_forked(self._process.pid, "watch")
+                stream.advance()
+                if not stream.messages and (stream.is_complete or time.monotonic() > stream.moved_at + SILENCE_SECONDS):
+                    raise TimeoutError
+            if stream.messages and "problem" not in stream.messages[0]:
+                return stream.messages.popleft()
+        except OSError:
+            pass
+        if self._call is call and not self._session.closed.is_set:
+            self._process.drop_idle(call.store)
+            self._cluster.move_past(call.store)
+        self.close()
+        await self._session.closed.wait(back_off(5))
+        return None
+
+    def _add(self, batch: Batch) -> None:
+        feeds = self._process.feeds
+        with self._process.lock:
+            if self.watch_count == 1:
+                self.batches.clear()
+            self.batches.append(batch)
+            self.count += 1
+            if feeds.get((self._subject, self._cursor)) is self:
+                del feeds[self._subject, self._cursor]
+            self._cursor = batch.cursor
+            # Streams at the same cursor have the same future.
+            if batch.is_current and (other := feeds.setdefault((self._subject, batch.cursor), self)) is not self:
+                self.successor = (other, other.count)
+                other.watch_count += self.watch_count
+                self.close()
 
 
 class Watch:
     """With a cursor, given or received, it waits through outages. Without one it fails after the client's timeout."""
 
-    def __init__(self, connection: Connection, request: pb.WatchRequest, duration: float) -> None:
-        self._connection = connection
-        self._request = request
-        self._ends = time.monotonic() + duration
-        self._pid = os.getpid()
-        self._retries = Retries(connection.sites, connection.closed, connection.timeout)
-        self._is_closed = False
-        self._has_response = False
-        self._is_following = False  # The current stream has responded.
-        self._seed = connection.current
-        self._stream: Stream | None = None
-
-    @property
-    def outage(self) -> str:
-        """Why the watch is not following; empty = no failure is known."""
-        return self._retries.reasons()
-
-    def close(self) -> None:
-        """Also ends a `next` that is waiting, within the pause between two attempts."""
-        self._is_closed = True
-        self._end_stream()
-
-    def _end_stream(self) -> None:
-        self._is_following = False
-        if self._stream is not None:
-            self._stream.close()
-            self._stream = None
+    def __init__(self, session: Session, bounds: KeyRange, cursor: str | None, seconds: float, **flags: bool) -> None:
+        self._session, self._process = session, session.process()
+        self._subject = urlencode(bounds._asdict() | {name: "" for name, is_set in flags.items() if is_set}).encode()
+        self._cursor = cursor or ""
+        self._ends = time.monotonic() + seconds
+        self._feed: _Feed | None = None
+        self._position = 0
+        self._is_closed = self._has_response = False
 
     async def next(self) -> Batch | None:
         """None = the duration has passed, or the watch or its client is closed."""
-        while time.monotonic() < self._deadline() and not self._has_ended():
-            check_not_forked(self._pid, "watch")
-            if self._stream is None and not await self._prepare():
-                continue
-            was_following = self._is_following
-            outcome = await self._read()
-            if isinstance(outcome, bytes):
-                response = pb.WatchResponse.FromString(outcome)
-                if response.is_heartbeat:
-                    continue
-                return self._accept(response)
-            self._end_stream()
-            is_over = outcome is NO_RESPONSE and self._has_response and time.monotonic() >= self._ends
-            if is_over or self._has_ended():
+        while not (self._is_closed or self._session.closed.is_set):
+            check_not_forked(self._process.pid, "watch")
+            if self._has_response and self._ends <= time.monotonic():
                 break
-            if was_following:
-                self._retries = self._retries.continued()
-            await self._recover(outcome)
-        if self.outage and not self._has_response and not self._has_ended():
-            raise self._retries.to_error("no store served the watch in time")
+            with self._process.lock:
+                feed = self._find_feed()
+                if self._position < feed.count:
+                    batch = feed.batches[self._position - feed.count]
+                    self._position, self._cursor, self._has_response = self._position + 1, batch.cursor, True
+                    return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
+                was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
+            if not was_busy:
+                await feed.read(self._ends)
+            elif not await changed.wait(self._seconds_left()) and not self._has_response:
+                raise UnavailableError("no store served the watch in time")
         return None
 
-    async def _prepare(self) -> bool:
-        """The first lookup must not use up a short duration."""
-        if await self._retries.prepare(self._deadline()):
-            return True
-        return bool(self._connection.sites.cluster.id) and await self._retries.prepare(self._deadline())
+    def close(self) -> None:
+        """Also ends a `next` that is waiting."""
+        self._is_closed = True
+        self._leave()
 
-    def _has_ended(self) -> bool:
-        return self._is_closed or self._connection.closed.is_set
+    def _seconds_left(self) -> float:
+        left = self._ends - time.monotonic()
+        return left if self._has_response else max(left, 2 * SILENCE_SECONDS)
 
-    def _deadline(self) -> float:
-        return min(self._ends, math.inf if self._request.cursor else self._retries.deadline)
+    def _find_feed(self) -> _Feed:
+        while (feed := self._feed) and feed.successor and self._position == feed.count:
+            self._feed, self._position = feed.successor
+        if feed and feed.count - self._position <= len(feed.batches):
+            return feed
+        self._leave()
+        feed = _Feed(self._session, self._subject, self._cursor)
+        # With a cursor, it needs a first batch of its own, which says whether it is current.
+        self._feed = feed = feed if self._cursor else self._process.feeds.setdefault((self._subject, ""), feed)
+        self._position = 0
+        feed.watch_count += 1
+        return feed
 
-    async def _read(self) -> bytes | Failure:
-        if self._stream is None:
-            cluster = self._retries.cluster
-            self._seed = cluster.current
-            body = self._request.SerializeToString()
-            opened = await self._seed.stream("Watch", body, self._retries.headers, self._read_seconds())
-            if isinstance(opened, Failure):
-                return opened
-            self._stream = opened
-            # The connection closes these when it leaves the cluster.
-            cluster.streams.add(opened)
-            if self._is_closed or cluster is not self._connection.sites.cluster:
-                opened.close()
-        stream = self._stream
-        outcome = await stream.read(self._read_seconds())
-        for _ in range(_LONGER_WAITS_MAX):
-            if outcome is not NO_RESPONSE or not await self._is_line_busy():
-                break
-            outcome = await stream.read(self._read_seconds())
-        return outcome
-
-    async def _is_line_busy(self) -> bool:
-        """A health check waits behind a large batch that is still arriving."""
-        seconds = min(_BUSY_SECONDS_MAX, self._deadline() - time.monotonic())
-        if self._seed.loses_attempts:
-            seconds = min(seconds, 2 * _BUSY_SECONDS_MIN)
-        round_trip = await self._seed.round_trip(seconds) if seconds > 0 else math.inf
-        if round_trip <= _BUSY_SECONDS_MIN and not self._is_following:
-            self._seed.on_lost_attempt()
-        return _BUSY_SECONDS_MIN < round_trip < math.inf
-
-    def _read_seconds(self) -> float:
-        left = self._deadline() - time.monotonic()
-        if not self._has_response and self._retries.count == 0:
-            # A duration that is shorter than a round trip must not look like an outage.
-            left = max(left, self._retries.attempt_seconds())
-        if self._is_following:
-            return left
-        # Every stream begins with a batch. Without one, another store may do better.
-        if self._request.cursor and not self._seed.loses_attempts:
-            return min(left, _RESUME_SECONDS)
-        return min(left, self._retries.silence_at(self._seed))
-
-    def _accept(self, response: pb.WatchResponse) -> Batch:
-        if self._retries.count > len(self._connection.seeds):
-            _log.info("the watch of %r has resumed", self._request.start_key)
-        self._retries = self._retries.continued()
-        self._request.cursor = response.cursor
-        self._has_response = True
-        self._is_following = True
-        return to_batch(response)
-
-    async def _recover(self, failure: Failure) -> None:
-        failure = self._retries.record(self._seed, failure)
-        # A slow reader finds a denial late, when the right may be back.
-        if not (failure.is_denial and self._retries.count == 1):
-            self._retries.raise_if_final(failure)
-        if self._retries.count == len(self._connection.seeds) + 1:
-            _log.warning("no store serves the watch of %r, retrying: %s", self._request.start_key, self.outage)
-        await self._retries.pause(failure, self._deadline())
+    def _leave(self) -> None:
+        if self._process is not self._session.process():
+            return
+        with self._process.lock:
+            feed, self._feed = self._feed, None
+            while feed:
+                feed.watch_count -= 1
+                if feed.watch_count == 0:
+                    feed.close()
+                if feed.is_busy:
+                    feed.wake()
+                feed = feed.successor and feed.successor[0]

@@ -3,21 +3,22 @@
 import inspect
 import math
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager, closing
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
+from urllib.parse import urlencode
 
 from ._batch import WriteBatch, send_batch
-from ._cluster import Site, open_sites
-from ._conflicts import Conflicts
-from ._connection import Connection
 from ._credentials import Tls
-from ._errors import ResultDroppedError
-from ._lock import Lock, LockAttempt, lost_in_block
-from ._proto import kv_pb2 as pb
-from ._scan import Scan, read_many, read_page
-from ._transaction import BaseTransaction, checked_lock
+from ._errors import InvalidRequestError, ResultDroppedError
+from ._exchange import Route
+from ._http import Message
+from ._lock import Holder, Lock
+from ._scan import Scan, keys_field, staleness_field, to_keys
+from ._seeds import Seeds, Token, open_sites
+from ._session import BATCH, Session
+from ._transaction import BaseTransaction, Runs, checked_lock
 from ._unawaited import noting
 from ._values import (
     Batch,
@@ -27,10 +28,11 @@ from ._values import (
     KeyRange,
     Page,
     ReadFrom,
+    Write,
+    bytes_in,
     condition_of,
-    delete_of,
+    field_of,
     from_json,
-    put_of,
     to_bytes,
     to_deleted_range,
     to_entry,
@@ -40,9 +42,12 @@ from ._values import (
     to_seconds,
     to_ttl_ms,
 )
+from ._view import OpenView
 from ._watch import Watch
 
-__all__ = ["Batches", "Client", "Transaction"]
+__all__ = ["Batches", "Client", "Transaction", "View"]
+
+_MULTI_GET = Route("POST /v1/multi-get?")
 
 T = TypeVar("T")
 
@@ -55,20 +60,24 @@ class Transaction(BaseTransaction):
         def __getattribute__(self, name: str) -> object:
             """An `async def` runs no code until it is awaited, so it cannot note its own call."""
             found = super().__getattribute__(name)
-            is_read = name in ("get", "get_json", "peek", "scan") and type(found) is MethodType
+            is_read = name in ("get", "get_json", "multi_get", "peek", "scan") and type(found) is MethodType
             return noting(found, self._reads_to_await) if is_read else found
 
     async def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
-        return await self._get(key)
+        return (await self._get([key]))[0]
 
     async def get_json(self, key: Data) -> Any:
         """Returns the key's JSON document; None = the key is absent."""
-        return from_json(await self._get(key))
+        return from_json((await self._get([key]))[0])
+
+    async def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Returns the values in the order of the keys, as `get` would, in one round trip."""
+        return await self._get(keys)
 
     async def peek(self, key: Data) -> bytes | None:
         """Returns the value without checking it at the commit, so a later change causes no conflict."""
-        return await self._get(key, is_checked=False)
+        return await self._peek(key)
 
     async def scan(
         self,
@@ -87,6 +96,32 @@ class Transaction(BaseTransaction):
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
         self._required.append(checked_lock(lock))
         return self._require(lock)
+
+
+class View:
+    """A snapshot read of a range. A watch that is given `cursor` delivers the changes after it."""
+
+    def __init__(self, view: OpenView) -> None:
+        self.cursor = view.cursor
+        self._view = view
+
+    async def get(self, key: Data) -> bytes | None:
+        """Returns the value as it was when the view was opened; None = the key was absent."""
+        return (await self._view.multi_get([key]))[0]
+
+    async def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Returns the values in the order of the keys."""
+        return await self._view.multi_get(keys)
+
+    async def scan(
+        self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b""
+    ) -> AsyncIterator[Entry]:
+        """Yields the view's keys with a prefix, or from `start` to before `end`."""
+        left: KeyRange | None = to_range(prefix, start, end)
+        while left:
+            rows, left = await self._view.scan(left)
+            for row in rows:
+                yield row
 
 
 class Batches(AsyncIterator[Batch]):
@@ -125,14 +160,14 @@ class Client:
 
     def __init__(
         self,
-        seeds: str | Sequence[str] | Sequence[Site],
+        seeds: Seeds,
         *,
         timeout: Duration = 10,
         tls: Tls | None = None,
-        token: str | Callable[[], str] | None = None,
+        token: Token = None,
         any_site: bool = False,
     ) -> None:
-        self._connection = Connection(open_sites(seeds, tls, token), to_seconds(timeout), any_site=any_site)
+        self._session = Session(open_sites(seeds, tls, token), to_seconds(timeout), any_site=any_site)
 
     async def __aenter__(self) -> Self:
         return self
@@ -142,27 +177,21 @@ class Client:
 
     async def close(self) -> None:
         """Closes the connections. Watches end, and operations in progress fail."""
-        self._connection.close()
+        self._session.close()
 
     async def get(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bytes | None:
         """Returns the value; None = the key is absent.
 
         A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
         """
-        if (read_from, max_staleness) == ("leader", 0):
-            read = await self._connection.read(to_bytes(key))
-            return read.value if read.found else None
-        entry = await self.get_entry(key, read_from=read_from, max_staleness=max_staleness)
-        return entry.value if entry else None
+        row = await self._get(key, read_from, max_staleness)
+        return bytes_in(row, "value") if row else None
 
     async def get_entry(
         self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
     ) -> Entry | None:
         """Returns the value with its revision and TTL; None = the key is absent."""
-        if (read_from, max_staleness) != ("leader", 0):
-            return (await self.multi_get_entries([key], read_from=read_from, max_staleness=max_staleness))[0]
-        read = await self._connection.read(to_bytes(key))
-        return to_entry(to_bytes(key), read) if read.found else None
+        return to_entry(to_bytes(key), await self._get(key, read_from, max_staleness))
 
     async def get_json(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Any:
         """Returns the key's JSON document; None = the key is absent."""
@@ -170,8 +199,7 @@ class Client:
 
     async def exists(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bool:
         """Returns whether the key exists, without transferring its value."""
-        entries = await read_many(self._connection, [key], read_from, max_staleness, exists_only=True)
-        return entries[0] is not None
+        return await self._get(key, read_from, max_staleness, b',"exists_only":true') is not None
 
     async def multi_get(
         self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
@@ -184,12 +212,17 @@ class Client:
         self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
     ) -> list[Entry | None]:
         """Returns the values with their revisions and TTLs, in the order of the keys."""
-        return await read_many(self._connection, keys, read_from, max_staleness)
+        wanted, staleness = to_keys(keys), staleness_field(read_from, max_staleness)
+        entries: list[Entry | None] = []
+        while (done := len(entries)) < len(wanted):
+            rows = (await self._session.call(_MULTI_GET, b"{%b%b}" % (keys_field(wanted, done), staleness)))["rows"]
+            entries += map(to_entry, wanted[done : done + len(rows)], rows)
+        return entries
 
     async def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
         """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
-        response = await self._connection.write(put_of(key, value, ttl, keep_ttl))
-        return response.revision
+        put = Write.put(key, value, ttl, keep_ttl).to_json()
+        return int((await self._session.call(BATCH, put, once=True))["revision"])
 
     async def put_json(
         self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False
@@ -207,49 +240,46 @@ class Client:
         keep_ttl: bool = False,
     ) -> bool:
         """Sets the key if it still has the entry's revision, has the expected value, or is absent (None)."""
-        response = await self._connection.write(condition_of(key, expected), put_of(key, value, ttl, keep_ttl))
-        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+        return await self._write_if(Write.put(key, value, ttl, keep_ttl), expected)
 
     async def get_and_put(self, key: Data, value: Data) -> bytes | None:
         """Sets the key, and returns its previous value; None = it was absent."""
-        swap = pb.Mutation(kind=pb.MUTATION_KIND_GET_AND_PUT, key=to_bytes(key), value=to_bytes(value))
-        response = await self._connection.write(swap)
-        if response.results_dropped or response.results[0].value_dropped:
+        swap = Write(b"get_and_put", to_bytes(key), to_bytes(value))
+        previous = (await self._session.call(BATCH, swap.to_json(), once=True)).get("previous", {})
+        if previous is not None and "value" not in previous:
             raise ResultDroppedError("the key was set, but its previous value is lost")
-        return response.results[0].value if response.results[0].found else None
+        return previous and bytes_in(previous, "value")
 
     async def append(self, key: Data, more: Data) -> int:
         """Appends to the key's value, and returns its new length. The key keeps its TTL."""
-        append = pb.Mutation(kind=pb.MUTATION_KIND_APPEND, key=to_bytes(key), value=to_bytes(more))
-        response = await self._connection.write(append)
-        return response.results[0].start
+        return await self._count(Write(b"append", to_bytes(key), to_bytes(more)))
 
     async def touch(self, key: Data, *, expected: Entry | Data, ttl: Duration) -> bool:
         """Restarts the key's TTL if it still has the entry's revision, or the expected value."""
-        touch = condition_of(key, expected)
-        touch.kind = pb.MUTATION_KIND_TOUCH
-        touch.ttl_ms = to_ttl_ms(to_seconds(ttl))
-        response = await self._connection.write(touch)
-        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+        return await self._write_if(Write(b"touch", to_bytes(key), ttl_ms=to_ttl_ms(to_seconds(ttl))), expected)
 
     async def delete(self, key: Data) -> None:
         """Deletes the key. A missing key is not an error."""
-        await self._connection.write(delete_of(key))
+        await self._session.call(BATCH, Write(b"delete", to_bytes(key)).to_json(), once=True)
 
     async def compare_and_delete(self, key: Data, *, expected: Entry | Data) -> bool:
         """Deletes the key if it still has the entry's revision, or the expected value."""
-        delete = condition_of(key, expected)
-        delete.kind = pb.MUTATION_KIND_COMPARE_AND_DELETE
-        response = await self._connection.write(delete)
-        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+        if expected is None:
+            raise InvalidRequestError("a key that is expected to be absent cannot be deleted")
+        return await self._write_if(Write(b"delete", to_bytes(key)), expected)
 
     async def delete_range(self, prefix: Data | KeyRange) -> None:
         """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange.all() is all keys."""
-        await self._connection.delete_range(*to_deleted_range(prefix))
+        bounds = {name: key for name, key in to_deleted_range(prefix)._asdict().items() if key}
+        # It takes no idempotency key, so a copy could delete later writes.
+        route = Route(f"DELETE /v1/range?{urlencode(bounds or {'all': 'true'})}&", is_copied=False)
+        call = self._session.new_call(route, b"")
+        call.is_write = True
+        await self._session.run(call)
 
     async def batch(self, batch: WriteBatch) -> bool:
         """Applies the batch. False = a condition failed, and nothing was written."""
-        return await send_batch(self._connection, batch)
+        return await send_batch(self._session, batch)
 
     async def get_sequence(self, key: Data) -> int:
         """Returns the next number of the key's sequence, without allocating it."""
@@ -257,9 +287,7 @@ class Client:
 
     async def reset_sequence(self, key: Data, to: int = 0) -> int:
         """Sets the next number of the key's sequence, and returns the previous one. Numbers may repeat."""
-        reset = pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE_RESET, key=to_bytes(key), number=to_number(to))
-        response = await self._connection.write(reset)
-        return response.results[0].start
+        return await self._count(Write(b"reset_sequence", to_bytes(key)), b',"to":%d' % to_number(to))
 
     async def scan_page(
         self,
@@ -271,23 +299,26 @@ class Client:
         reverse: bool = False,
         limit: int = 100,
         keys_only: bool = False,
+        delimiter: Data = b"",
     ) -> Page:
         """Returns up to `limit` rows that follow the token of the previous page."""
-        bounds = to_range(prefix, start, end)
-        return await read_page(self._connection, bounds, token, reverse=reverse, limit=limit, keys_only=keys_only)
+        if to_number(limit) < 1:
+            raise InvalidRequestError(f"a page has 1 row or more, not {limit}")
+        flags = {"reverse": reverse, "keys_only": keys_only, "look_ahead": True}
+        scan = Scan(self._session, prefix, start, end, delimiter, limit, **flags)
+        scan.token, rows = token, list[Entry]()
+        while more := await scan.next():
+            rows += more
+        return Page(rows, scan.token)
 
     async def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""
-        add = pb.Mutation(kind=pb.MUTATION_KIND_ADD, key=to_bytes(key), number=to_number(by), ttl_ms=to_ttl_ms(ttl))
-        response = await self._connection.write(add)
-        return int(response.results[0].value)
+        return await self._count(Write(b"add", to_bytes(key), by=to_number(by), ttl_ms=to_ttl_ms(ttl)))
 
     async def next_sequence(self, key: Data, count: int = 1) -> range:
         """Allocates the next numbers of the key's sequence, which starts at 0."""
-        taken = await self._connection.write(
-            pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE, key=to_bytes(key), number=to_number(count))
-        )
-        return range(taken.results[0].start, taken.results[0].start + count)
+        first = await self._count(Write(b"sequence", to_bytes(key)), b',"count":%d' % to_number(count))
+        return range(first, first + count)
 
     async def scan(
         self,
@@ -298,12 +329,27 @@ class Client:
         reverse: bool = False,
         limit: int | None = None,
         keys_only: bool = False,
+        delimiter: Data = b"",
     ) -> AsyncIterator[Entry]:
-        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time."""
-        scan = Scan(self._connection, to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
+        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time.
+
+        With a delimiter, each deeper level below the prefix is one row, whose revision is 0.
+        """
+        scan = Scan(self._session, prefix, start, end, delimiter, limit, reverse=reverse, keys_only=keys_only)
         while rows := await scan.next():
             for row in rows:
                 yield row
+
+    @asynccontextmanager
+    async def view(
+        self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b""
+    ) -> AsyncIterator[View]:
+        """Opens a snapshot read of a range for an `async with` block. Writes to it pause while it opens."""
+        view = await OpenView.open(self._session, to_range(prefix, start, end))
+        try:
+            yield View(view)
+        finally:
+            await view.close()
 
     @overload
     async def transact(self, function: Callable[[Transaction], Awaitable[T]]) -> T: ...
@@ -313,25 +359,23 @@ class Client:
 
     async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
-        self._connection.check_open()
-        with closing(Conflicts(self._connection)) as conflicts:
-            while True:
-                transaction = Transaction(self._connection, function, conflicts)
-                references = sys.getrefcount(transaction)
-                try:
-                    with transaction._run:
-                        returned = function(transaction)
-                        result: T = await returned if inspect.isawaitable(returned) else returned
-                except Exception as error:
-                    if await transaction._abort(error):
-                        raise
-                else:
-                    is_shared = sys.getrefcount(transaction) > references
-                    if await transaction._commit(result, is_shared=is_shared):
-                        return result
-                finally:
-                    transaction._end()
-                await conflicts.after_conflict(transaction._failed_key)
+        runs = Runs(self._session, function)
+        while True:
+            transaction = Transaction(self._session, runs)
+            references = sys.getrefcount(transaction)
+            try:
+                returned = function(transaction)
+                result: T = await returned if inspect.isawaitable(returned) else returned
+            except Exception as error:
+                if await transaction._abort(error):
+                    raise
+            else:
+                is_shared = sys.getrefcount(transaction) > references
+                if await transaction._commit(result, is_shared=is_shared):
+                    return result
+            finally:
+                transaction._has_ended = True
+            await runs.after_conflict()
 
     @asynccontextmanager
     async def lock(
@@ -342,14 +386,14 @@ class Client:
         Callers that pass `fair` get the lock in the order of their arrival.
         Raises LockTimeoutError after `wait`, and LockLostError at the end of the block if the lock was lost.
         """
-        attempt = LockAttempt(self._connection, name, ttl=ttl, wait=wait, owner=owner)
-        lease = await attempt.acquire(fair=fair)
+        holder = Holder(self._session, name, ttl, wait, owner, fair)
+        lock = await holder.acquire()
         try:
-            yield Lock(lease)
+            yield lock
         finally:
-            was_held = await lease.release()
+            was_held = await holder.release(lock)
         if not was_held:
-            raise lost_in_block(lease)
+            raise lock._lost("was lost before the block ended")
 
     def watch(
         self,
@@ -367,7 +411,20 @@ class Client:
         With `from_now`, every write that begins after the first batch with `is_current` is delivered.
         Raises UnavailableError if no store responds within `duration` or, without a cursor, the client's timeout.
         """
-        request = pb.WatchRequest(cursor=cursor, from_now=from_now, keys_only=keys_only)
-        request.start_key, request.end_key = to_range(prefix, start, end)
-        seconds = to_seconds(duration)
-        return Batches(lambda: Watch(self._connection, request, seconds))
+        bounds, seconds = to_range(prefix, start, end), to_seconds(duration)
+        return Batches(lambda: Watch(self._session, bounds, cursor, seconds, from_now=from_now, keys_only=keys_only))
+
+    async def _get(self, key: Data, read_from: ReadFrom, staleness: Duration, more: bytes = b"") -> Message | None:
+        if (read_from, staleness) != ("leader", 0):
+            more += staleness_field(read_from, staleness)
+        row: Message | None = (await self._session.call(BATCH, b'{"op":"get",%b%b' % (field_of(b"key", key), more)))[
+            "row"
+        ]
+        return row
+
+    async def _write_if(self, write: Write, expected: Entry | Data | None) -> bool:
+        body = b'%b,"if":{%b}' % (write.to_json(), condition_of(expected))
+        return bool((await self._session.call(BATCH, body, once=True))["applied"])
+
+    async def _count(self, write: Write, more: bytes = b"") -> int:
+        return int((await self._session.call(BATCH, write.to_json() + more, once=True))["number"])

@@ -6,7 +6,7 @@ import os
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from unittest import TestCase, mock
+from unittest import TestCase
 
 import kvstore
 
@@ -16,8 +16,6 @@ kv = kvstore.Client(seeds, timeout=100)
 prefix = f"forks/{os.getpid()}/"
 count = int(sys.argv[1])
 stop = threading.Event()
-# A lookup that hangs does not hold a fork up.
-mock.patch("kvstore._watchdog.addresses_of", lambda _: stop.wait() and set()).start()
 
 
 def write():

@@ -25,7 +25,7 @@ async def main(address):
             ended = loop.run_in_executor(None, sys.stdin.read)
             calls, add_count = [], 0
             while not ended.done():
-                # Each wave of tasks is large enough to share one gRPC call.
+                # Each wave of tasks is large enough to share one request.
                 calls += [asyncio.create_task(kv.add(key)) for key in KEYS]
                 calls.append(asyncio.create_task(first_batch(kv)))
                 add_count += len(KEYS) + len(KEYS[::2])

@@ -13,7 +13,7 @@ from kvstore.queues import AsyncQueue, WorkerOptions
 name, seeds = sys.argv[1:3]
 offset, claim_ttl, attempts = map(int, sys.argv[3:])
 
-# gRPC compares its deadlines with the system's clock, so only the package gets the wrong one.
+# Only the package gets the wrong clock.
 clock = SimpleNamespace(**vars(time))
 clock.time = lambda: time.time() + offset
 clock.time_ns = lambda: time.time_ns() + offset * 10**9

@@ -1,6 +1,6 @@
 """Work queues, which share their jobs with those of .NET and `kvctl queue`."""
 
-from ._claim import Job
+from ._job import Job
 from ._options import WorkerOptions
 from ._queue import AsyncQueue, Queue
 

@@ -4,8 +4,7 @@ import traceback
 from collections.abc import Iterator
 from itertools import islice
 
-from ._layout import ERROR_LENGTH_MAX
-
+_LENGTH_MAX = 2000
 _CAUSES_MAX = 10
 _CAUSED_BY = "\ncaused by "
 
@@ -13,10 +12,10 @@ _CAUSED_BY = "\ncaused by "
 def describe(failure: BaseException) -> str:
     """Each cause has its share of the length. The stacks follow, the innermost cause's first."""
     causes = list(islice(_causes_of(failure), _CAUSES_MAX))
-    share = ERROR_LENGTH_MAX // len(causes) - len(_CAUSED_BY)
+    share = _LENGTH_MAX // len(causes) - len(_CAUSED_BY)
     lines = ["".join(traceback.format_exception_only(cause)).strip()[:share] for cause in causes]
     frames = [frame for cause in reversed(causes) for frame in traceback.format_tb(cause.__traceback__)]
-    return "".join([_CAUSED_BY.join(lines), "\n", *frames])
+    return "".join([_CAUSED_BY.join(lines), "\n", *frames])[:_LENGTH_MAX].encode(errors="replace").decode()
 
 
 def _causes_of(failure: BaseException) -> Iterator[BaseException]:

@@ -1,12 +1,12 @@
 """The options of a worker."""
 
 import operator
-import random
 from dataclasses import dataclass
 
 from .._errors import InvalidRequestError
 from .._values import Duration, to_seconds
-from ._layout import ATTEMPTS_MAX, CLAIM_SECONDS_MAX, DELAY_SECONDS_MAX
+
+DELAY_SECONDS_MAX = 3650 * 86_400
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,19 +32,13 @@ class WorkerOptions:
 
     def __post_init__(self) -> None:
         _check("concurrency", operator.index(self.concurrency), 1, 1024)
-        _check("attempts_max", operator.index(self.attempts_max), 1, ATTEMPTS_MAX)
+        _check("attempts_max", operator.index(self.attempts_max), 1, 1000)
         _check("retry_delay", to_seconds(self.retry_delay), 0, DELAY_SECONDS_MAX)
         _check("retry_delay_max", to_seconds(self.retry_delay_max), 0, DELAY_SECONDS_MAX)
-        _check("claim_ttl", to_seconds(self.claim_ttl), 1, CLAIM_SECONDS_MAX)
+        _check("claim_ttl", to_seconds(self.claim_ttl), 1, 3600)
         _check("shutdown_timeout", to_seconds(self.shutdown_timeout), 0, 86400)
         if self.handler_timeout is not None:
             _check("handler_timeout", to_seconds(self.handler_timeout), 0.001, 30 * 86400)
-
-
-def delay_after(attempt: int, options: WorkerOptions) -> float:
-    """Up to a quarter shorter, so that jobs which failed together return apart."""
-    seconds = to_seconds(options.retry_delay) * 2.0 ** (attempt - 1)
-    return min(seconds, to_seconds(options.retry_delay_max)) * random.uniform(0.75, 1)
 
 
 def _check(name: str, value: float, least: float, most: int) -> None:

@@ -18,6 +18,10 @@ class Place:
         self._waiting = waiting
         self._is_ended = False
 
+    @property
+    def has_left(self) -> bool:
+        return self in self._waiting
+
     def try_leave(self) -> bool:
         """False = too many jobs of the worker wait already."""
         if self._is_ended or (self not in self._waiting and len(self._waiting) >= WAITING_MAX):

@@ -1,50 +1,48 @@
 """The queue of each client."""
 
 import inspect
-import re
+import math
+import secrets
+import time
 from typing import Any
 
 from .. import aio
 from .._client import Client
 from .._errors import InvalidRequestError
+from .._session import BATCH
 from .._transaction import BaseTransaction
-from .._values import Data, Duration, to_bytes, to_json, to_seconds
-from ._layout import DELAY_SECONDS_MAX, PAYLOAD_BYTES_MAX, Keys, Record, new_id
-from ._options import WorkerOptions
+from .._values import Data, Duration, field_of, to_bytes, to_json, to_seconds
+from .._waiting import run_blocking
+from ._options import DELAY_SECONDS_MAX, WorkerOptions
 from ._runner import Handler
-from ._worker import run_worker
+from ._worker import Worker
 
 Payload = Data | dict[str, Any] | list[Any]
 
 
 class _BaseQueue:
     def __init__(self, name: str) -> None:
+        if not 0 < len(to_bytes(name)) <= 256 or "#" in name:
+            raise InvalidRequestError("a queue's name has 1 to 256 bytes, and no #")
         self.name = name
-        self._keys = Keys(name)
 
     def enqueue_in(
         self, tx: BaseTransaction, payload: Payload, *, delay: Duration = 0, traceparent: str | None = None
     ) -> str:
         """Adds a job if the transaction commits, and returns its id. It causes no conflict."""
-        job_id, key, value = self._new_job(payload, delay, traceparent)
-        tx.put(key, value)
+        job_id, operation = self._new_job(payload, delay, traceparent)
+        tx._add_job_operation(operation)
         return job_id
 
-    def _new_job(self, payload: Payload, delay: Duration, traceparent: str | None) -> tuple[str, str, bytes]:
-        data = to_json(payload) if isinstance(payload, dict | list) else to_bytes(payload)
-        if len(data) > PAYLOAD_BYTES_MAX:
-            raise InvalidRequestError(
-                f"the payload has {len(data)} bytes, and a job has at most {PAYLOAD_BYTES_MAX}; store the data under a "
-                "key, and enqueue that key"
-            )
-        seconds = to_seconds(delay)
-        if not seconds <= DELAY_SECONDS_MAX:
+    def _new_job(self, payload: Payload, delay: Duration, traceparent: str | None) -> tuple[str, bytes]:
+        if not (seconds := to_seconds(delay)) <= DELAY_SECONDS_MAX:
             raise InvalidRequestError(f"a delay is at most 3,650 days, not {delay}")
-        if traceparent is not None and not re.fullmatch("[0-9a-f-]{55}", traceparent):
-            raise InvalidRequestError("traceparent is not a W3C trace context")
-        job_id = new_id()
-        key = self._keys.delayed(job_id, seconds) if seconds > 0 else self._keys.ready(job_id)
-        return job_id, key, Record(data, traceparent=traceparent).to_bytes()
+        job_id = f"{time.time_ns() // 1_000_000:012x}{secrets.token_hex(10)}"
+        # The id's time is rounded down.
+        delay_ms = math.ceil(seconds * 1000) + (seconds < DELAY_SECONDS_MAX - 1) if seconds > 0 else 0
+        fields = {"op": "enqueue", "queue": self.name, "id": job_id, "delay_ms": delay_ms, "traceparent": traceparent}
+        value = field_of(b"value", to_json(payload) if isinstance(payload, dict | list) else payload)
+        return job_id, b"%b,%b" % (to_json(fields)[:-1], value)
 
 
 class Queue(_BaseQueue):
@@ -58,8 +56,8 @@ class Queue(_BaseQueue):
 
     def enqueue(self, payload: Payload, *, delay: Duration = 0, traceparent: str | None = None) -> str:
         """Adds a job, and returns its id. A dict or a list is stored as JSON."""
-        job_id, key, value = self._new_job(payload, delay, traceparent)
-        self._client.put(key, value)
+        job_id, operation = self._new_job(payload, delay, traceparent)
+        run_blocking(self._client._session.call(BATCH, operation, once=True))
         return job_id
 
 
@@ -74,8 +72,8 @@ class AsyncQueue(_BaseQueue):
 
     async def enqueue(self, payload: Payload, *, delay: Duration = 0, traceparent: str | None = None) -> str:
         """Adds a job, and returns its id. A dict or a list is stored as JSON."""
-        job_id, key, value = self._new_job(payload, delay, traceparent)
-        await self._client.put(key, value)
+        job_id, operation = self._new_job(payload, delay, traceparent)
+        await self._client._session.call(BATCH, operation, once=True)
         return job_id
 
     async def run_worker(self, handler: Handler, options: WorkerOptions | None = None) -> None:
@@ -86,7 +84,7 @@ class AsyncQueue(_BaseQueue):
         """
         if not callable(handler) or _is_blocking(handler):
             raise TypeError("a handler is an `async def`; it can run blocking code with asyncio.to_thread")
-        await run_worker(self._client, self._keys, handler, options or WorkerOptions())
+        await Worker(self._client, self.name, handler, options or WorkerOptions()).run()
 
 
 def _is_blocking(handler: Handler) -> bool:

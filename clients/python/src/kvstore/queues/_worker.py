@@ -1,93 +1,79 @@
-"""The slots of one worker, and its shutdown. A job is claimed only when a slot is free for it."""
+"""The slots of one worker, and its shutdown. It asks its store for as many jobs as it has free slots."""
 
 import asyncio
 import time
-from contextlib import aclosing, suppress
+from contextlib import suppress
 
 from .. import aio
-from .._errors import KvError
-from .._values import to_seconds
-from ._board import Board, Offer
-from ._delay import ClaimDelay
-from ._finder import Finder
-from ._gate import Gate, gate_of
-from ._layout import Keys
+from .._errors import InvalidRequestError, KvError
+from .._exchange import Route
+from .._http import Message
+from .._values import to_json, to_seconds
+from ._gate import gate_of
 from ._options import WorkerOptions
-from ._outages import Outages
 from ._place import Place
 from ._runner import Handler, Runner
 
+_POLL = Route("POST /v1/jobs?", is_lasting=True)
+_POLL_SECONDS = 10
 
-class _Slots:
-    """The way of an offered job: the wait for rivals and for the gate, and the attempt."""
 
-    def __init__(self, board: Board, runner: Runner, gate: Gate, outages: Outages) -> None:
-        self.stopped = asyncio.Event()
-        self._board = board
-        self._runner = runner
-        self._gate = gate
-        self._outages = outages
-        self._delay = ClaimDelay()
+class Worker:
+    def __init__(self, client: aio.Client, queue: str, handler: Handler, options: WorkerOptions) -> None:
+        self._session, self._gate, self._options = client._session, gate_of(client), options
+        self._runner = Runner(client, queue, handler, options)
+        self._fields = {"queue": queue, "attempts_max": options.attempts_max}
+        for name in ("claim_ttl", "retry_delay", "retry_delay_max"):
+            self._fields[f"{name}_ms"] = int(to_seconds(getattr(options, name)) * 1000)
+        self._free_count = options.concurrency
+        self._freed, self._stopped = asyncio.Event(), asyncio.Event()
+        self._running, self._waiting = set[asyncio.Task[None]](), set[Place]()
 
-    async def run(self, job: Offer, place: Place) -> None:
-        # A worker with a backlog does not wait.
-        is_idle = self._board.until_next_scan() > 0
-        if is_idle and (delay := self._delay.next()):
-            await asyncio.sleep(delay)
-            if self._board.drop_if_taken(job):
-                return
-            self._delay.on_still_free(delay)
-        outcome = "lost"
+    async def run(self) -> None:
         try:
-            wants_alone = self._runner.wants_alone(job)
-            is_alone = await self._gate.enter(place.slot, wants_alone=wants_alone, stopped=self.stopped)
-            began = time.monotonic()
-            if not self.stopped.is_set():
-                outcome = await self._runner.run(job, place, is_alone=is_alone)
-            if is_idle and outcome == "missed":
-                self._delay.on_missed(time.monotonic() - began)
+            while True:
+                for offer in await self._poll():
+                    self._free_count -= 1
+                    self._running.add(task := asyncio.create_task(self._run_in_slot(offer)))
+                    task.add_done_callback(self._running.discard)
+        except asyncio.CancelledError:
+            self._stopped.set()
+            if self._running:
+                await asyncio.wait(self._running, timeout=to_seconds(self._options.shutdown_timeout))
+            raise
+        finally:
+            self._stopped.set()
+            self._runner.abort()
+            await asyncio.gather(*self._running)
+
+    async def _poll(self) -> list[Message]:
+        while not self._free_count:
+            self._freed.clear()
+            await self._freed.wait()
+        call = self._session.new_call(_POLL, to_json(self._fields | {"count": self._free_count}))
+        call.wait_until, call.deadline = time.monotonic() + _POLL_SECONDS, call.deadline + _POLL_SECONDS
+        try:
+            offers: list[Message] = (await self._session.run(call))["offers"]
+        except InvalidRequestError:
+            raise
         except KvError as cause:
-            self._board.on_outage()
-            with suppress(KvError):  # The finder reports a closed client.
-                await self._outages.pause(cause)
-        finally:
-            self._board.on_ended(job, outcome)
+            await self._runner.outages.pause(cause)
+            return []
+        return offers
 
-
-async def run_worker(client: aio.Client, keys: Keys, handler: Handler, options: WorkerOptions) -> None:
-    board = Board(keys, options)
-    outages = Outages(client, keys.name)
-    finder = Finder(client, keys, board, outages, options.concurrency)
-    runner = Runner(client, keys, handler, options, outages)
-    jobs = _Slots(board, runner, gate_of(client), outages)
-    slots = asyncio.Semaphore(options.concurrency)
-    running = set[asyncio.Task[None]]()
-    waiting = set[Place]()
-
-    async def run_in_slot(job: Offer) -> None:
-        place = Place(waiting)
-        place.slot.callback(slots.release)
-        place.slot.callback(finder.wake)
-        place.slot.callback(board.on_left_slot, job)
+    async def _run_in_slot(self, offer: Message) -> None:
+        place = Place(self._waiting)
+        place.slot.callback(self._free_slot)
         try:
-            await jobs.run(job, place)
+            is_alone = await self._gate.enter(place.slot, wants_alone=offer["alone"], stopped=self._stopped)
+            if not self._stopped.is_set():
+                await self._runner.run(offer["job"], place, is_alone=is_alone)
+        except KvError as cause:
+            with suppress(KvError):  # The next poll reports a closed client.
+                await self._runner.outages.pause(cause)
         finally:
-            finder.wake()
             place.end()
 
-    try:
-        async with aclosing(finder):
-            while True:
-                await slots.acquire()
-                task = asyncio.create_task(run_in_slot(await finder.next()))
-                running.add(task)
-                task.add_done_callback(running.discard)
-    except asyncio.CancelledError:
-        jobs.stopped.set()
-        if running:
-            await asyncio.wait(running, timeout=to_seconds(options.shutdown_timeout))
-        raise
-    finally:
-        jobs.stopped.set()
-        runner.abort()
-        await asyncio.gather(*running)
+    def _free_slot(self) -> None:
+        self._free_count += 1
+        self._freed.set()

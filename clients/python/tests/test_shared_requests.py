@@ -1,0 +1,138 @@
+"""Concurrent calls, which share requests, and equal watches, which share a stream."""
+
+import asyncio
+import secrets
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import aclosing
+from unittest import mock
+
+from proxy import Proxy
+from support import PATIENCE, SEEDS, run_program
+
+import kvstore.aio
+from kvstore._process import Process
+
+TASKS = 100
+
+
+class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.key = f"shared/{secrets.token_hex(4)}"
+        self.kv = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
+
+    async def connect(self, *change):
+        self.proxy = self.enterContext(Proxy(*change))
+        kv = await self.enterAsyncContext(kvstore.aio.Client(self.proxy.address, timeout=PATIENCE))
+        await kv.scan_page(self.key)
+        return kv
+
+    async def connect_withholding(self, count):
+        """The first batch withholds so many results until the returned event is set. No copy is sent."""
+        self.enterContext(mock.patch("kvstore._exchange.SILENCE_SECONDS", PATIENCE))
+        released, first = threading.Event(), iter([True])
+        self.addCleanup(released.set)
+
+        def withhold(path, lines):
+            if path == "/v1/batch" and next(first, False):
+                yield from lines[count:]
+                released.wait(PATIENCE)
+                lines = lines[:count]
+            yield from lines
+
+        return await self.connect(withhold), released
+
+    async def wait_until_pending(self, tasks, count):
+        while len(tasks) > count:
+            _, tasks = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        return tasks
+
+    async def test_tasks_share_requests(self):
+        kv = await self.connect()
+        await asyncio.gather(*(kv.get(self.key) for _ in range(TASKS)))
+        self.assertEqual([36, 64], sorted(self.proxy.call_counts())[-2:])
+
+    async def test_threads_share_requests_and_count_once(self):
+        proxy = self.enterContext(Proxy())
+        with kvstore.Client(proxy.address, timeout=PATIENCE) as kv, ThreadPoolExecutor(16) as pool:
+            sums = sorted(pool.map(kv.add, [self.key] * TASKS))
+        self.assertEqual(list(range(1, TASKS + 1)), sums)
+        self.assertGreater(max(proxy.call_counts()), 1)
+
+    async def test_each_call_has_its_own_result_or_error(self):
+        keys = [f"{self.key}/{number}" for number in range(TASKS)]
+        await asyncio.gather(*(self.kv.put(key, key) for key in keys))
+        failing = [self.kv.add(keys[0]), self.kv.get(""), self.kv.next_sequence(self.key, -1)]
+        calls = [*map(self.kv.get, keys), self.kv.get(self.key), *failing]
+        *values, absent, no_number, no_key, malformed = await asyncio.gather(*calls, return_exceptions=True)
+        self.assertEqual([*values, absent], [*map(str.encode, keys), None])
+        self.assertIsInstance(no_number, kvstore.WrongValueError)
+        self.assertIsInstance(no_key, kvstore.InvalidRequestError)
+        self.assertIsInstance(malformed, kvstore.InvalidRequestError)
+
+    async def test_long_key_is_rejected_with_its_limit(self):
+        for error in await asyncio.gather(
+            self.kv.put("k" * 9000, ""), self.kv.delete("k" * 9000), self.kv.get("k" * 9000), return_exceptions=True
+        ):
+            self.assertIn("9000 bytes, the limit is 8192", str(error))
+
+    async def test_large_values_arrive_whole(self):
+        value = secrets.token_bytes(700_000)
+        await self.kv.put(self.key, value)
+        self.assertEqual(set(await asyncio.gather(*(self.kv.get(self.key) for _ in range(70)))), {value})
+
+    async def test_writes_whose_results_are_lost_take_effect_once(self):
+        def lose_half(_, lines):
+            yield from lines[::2]
+            if len(lines) > 1:
+                raise ConnectionError
+
+        kv = await self.connect(lose_half)
+        sums = await asyncio.gather(*(kv.add(self.key) for _ in range(TASKS)))
+        self.assertEqual(sorted(sums), list(range(1, TASKS + 1)))
+
+    async def test_late_result_delays_no_other(self):
+        kv, released = await self.connect_withholding(1)
+        [late] = await self.wait_until_pending({asyncio.create_task(kv.get(self.key)) for _ in range(TASKS)}, 1)
+        released.set()
+        self.assertIsNone(await late)
+
+    async def test_a_cancelled_call_leaves_its_request_to_the_others(self):
+        kv, released = await self.connect_withholding(3)
+        pending = await self.wait_until_pending({asyncio.create_task(kv.add(self.key)) for _ in range(TASKS)}, 3)
+        *cancelled, other = sorted(pending, key=lambda task: int(task.get_name().removeprefix("Task-")))
+        for task in cancelled:
+            task.cancel()
+        await asyncio.wait(cancelled)
+        released.set()
+        self.assertIn(await other, range(1, TASKS + 1))
+        self.assertEqual(await kv.get(self.key), b"%d" % TASKS)
+        self.assertEqual(0, kv._session.process().requests.count)
+
+    async def test_equal_watches_share_a_stream_and_a_slow_one_misses_nothing(self):
+        async def values(batches, count):
+            found = []
+            while len(found) < count:
+                found += [change.value for change in (await anext(batches)).changes if change.kind == "put"]
+            return found
+
+        await self.kv.put(self.key, "0")
+        slow, *quick = watches = [await self.enterAsyncContext(aclosing(self.kv.watch(self.key))) for _ in range(20)]
+        with mock.patch.object(Process, "connect", autospec=True, side_effect=Process.connect) as connect:
+            self.assertEqual([[b"0"]] * 20, await asyncio.gather(*(values(one, 1) for one in watches)))
+        self.assertLess(connect.call_count, 10)
+        for number in range(1, 80):
+            await self.kv.put(f"{self.key}/{number}", str(number))
+            self.assertEqual([[b"%d" % number]] * 19, await asyncio.gather(*(values(one, 1) for one in quick)))
+        self.assertEqual(list(range(1, 80)), sorted(map(int, await values(slow, 79))))
+
+    async def test_a_later_watch_sees_the_writes_before_its_start(self):
+        async with aclosing(self.kv.watch(self.key)) as earlier, aclosing(self.kv.watch(self.key)) as later:
+            await anext(earlier)
+            await self.kv.put(self.key, "new")
+            self.assertEqual(b"new", (await anext(later)).changes[-1].value)
+
+    def test_fork_from_the_event_loop(self):
+        run_program("forks_in_loop.py")

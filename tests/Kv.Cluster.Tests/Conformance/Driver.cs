@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using Kv.Cluster.Tests.Foreign;
+using Kv.Workers;
+
+namespace Kv.Cluster.Tests.Conformance;
+
+/// <summary>The outcome is "ok" with the result as the text, or else the kind of the error with its message.</summary>
+internal readonly record struct Reply(string Outcome, string Text);
+
+/// <summary>A client with its default settings, in a process that takes calls as lines.</summary>
+internal sealed class Driver : IDisposable
+{
+    private readonly Process _process;
+    private readonly ConcurrentDictionary<string, TaskCompletionSource<Reply>> _open = [];
+    private readonly Lock _writing = new();
+    private int _lastId;
+
+    /// <param name="command">Of <see cref="CommandOf"/>.</param>
+    /// <param name="seeds">The client's.</param>
+    public Driver(string[] command, IEnumerable<string> seeds)
+    {
+        _process = TestScope.Start(new ProcessStartInfo("env", [.. command, string.Join(',', seeds)])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        });
+        var errors = new ConcurrentQueue<string?>();
+        TestScope.Current.OnFailure($"driver {_process.Id}", () => string.Join('\n', errors.TakeLast(20)));
+        _process.ErrorDataReceived += (_, line) => errors.Enqueue(line.Data);
+        _process.OutputDataReceived += (_, line) => OnLine(line.Data);
+        _process.BeginErrorReadLine();
+        _process.BeginOutputReadLine();
+    }
+
+    /// <summary>The keys and values that its watches have seen, and the ids and attempts of its jobs.</summary>
+    public ConcurrentQueue<(string Name, string Value)> Events { get; } = new();
+
+    /// <summary>A new language needs only its line here.</summary>
+    public static string[] CommandOf(string client) => client switch
+    {
+        "dotnet" => [Path.ChangeExtension(typeof(ConformanceDriver).Assembly.Location, null), "driver"],
+        "python" => PythonWith($"{Programs.RepositoryRoot}/clients/python/src"),
+        _ => throw new ArgumentException($"there is no driver for {client}"),
+    };
+
+    public static string[] PythonWith(string package)
+    {
+        OptionalTool.Require(PythonClientTests.Python.Value is not null, "python is missing");
+        string driver = $"{Programs.RepositoryRoot}/clients/python/tests/programs/driver.py";
+        return [$"PYTHONPATH={package}", PythonClientTests.Python.Value!, "-B", driver];
+    }
+
+    public Task<Reply> TryAsync(string op, params string[] words)
+    {
+        var reply = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_writing)
+        {
+            string id = $"{++_lastId}";
+            _open[id] = reply;
+            _process.StandardInput.WriteLine(JsonSerializer.Serialize<string[]>([id, op, .. words]));
+        }
+
+        return reply.Task.WaitAsync(TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>The call has to succeed.</summary>
+    public async Task<string> CallAsync(string op, params string[] words)
+    {
+        Reply reply = await TryAsync(op, words);
+        Assert.True(reply.Outcome == "ok", $"{op} has failed: {reply}");
+        return reply.Text;
+    }
+
+    /// <summary>Stops or continues the process.</summary>
+    public Task SignalAsync(string signal) => Monitoring.Tools.RunAsync("sh", "-c", $"kill -{signal} {_process.Id}");
+
+    public void Dispose()
+    {
+        _process.Kill();
+        _process.Dispose();
+    }
+
+    private void OnLine(string? line)
+    {
+        string[]? words = line is null ? null : JsonSerializer.Deserialize<string[]>(line);
+        if (words is ["event", var name, var value])
+        {
+            Events.Enqueue((name, value));
+        }
+        else if (words is [var id, var outcome, var text] && _open.TryRemove(id, out TaskCompletionSource<Reply>? call))
+        {
+            call.SetResult(new Reply(outcome, text));
+        }
+        else if (line is null)
+        {
+            _open.Values.ToList().ForEach(static one => one.TrySetResult(new Reply("ended", "the driver has ended")));
+        }
+    }
+}
