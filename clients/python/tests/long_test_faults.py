@@ -79,11 +79,10 @@ class AccessTests(FaultTestCase):
         self.store.kvctl("role grant app write --prefix lent/")
         watcher = self.start_watcher(self.kv, "lent/key")
         self.kv.put("lent/lock", "another holder")
-        with self.assertLogs("kvstore"):
-            waiter = self.start_waiter(self.kv, "lent/lock")
-            self.store.kvctl("role revoke app write --prefix lent/")
-            self.assertRaises(kvstore.AccessDeniedError, watcher.result, PATIENCE)
-            self.assertRaises(kvstore.AccessDeniedError, waiter.result, PATIENCE)
+        waiter = self.start_waiter(self.kv, "lent/lock")
+        self.store.kvctl("role revoke app write --prefix lent/")
+        self.assertRaises(kvstore.AccessDeniedError, watcher.result, PATIENCE)
+        self.assertRaises(kvstore.AccessDeniedError, waiter.result, PATIENCE)
 
     def test_denied_renewal_resumes_or_names_the_cause(self):
         tokens = [self.token.read_text()]

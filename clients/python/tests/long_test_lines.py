@@ -137,4 +137,4 @@ class LineTests(unittest.TestCase):
         kv.put("slow", value)
         line.pause = 0.06
         self.assertEqual(kv.get("slow"), value)
-        self.assertLess(line.carried, 2.2 * len(value))
+        self.assertLess(line.carried, 2.2 * len(value) * 4 / 3)  # In base64.

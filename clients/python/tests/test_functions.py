@@ -105,6 +105,25 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         await asyncio.gather(*left, return_exceptions=True)
         self.assertEqual(0, self.written())
 
+    async def test_a_task_that_has_it_in_an_object_or_a_keyword_writes_nothing(self):
+        class Repository:
+            def __init__(self, tx):
+                self.tx = tx
+
+            async def credit(self):
+                await asyncio.sleep(3600)
+
+        async def with_keywords(**keywords):
+            await asyncio.sleep(3600)
+
+        left = []
+        for work in (lambda tx: Repository(tx).credit(), lambda tx: with_keywords(tx=tx)):
+            with self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+                await self.aio.transact(
+                    lambda tx, work=work: tx.put(self.prefix, "") or left.append(asyncio.create_task(work(tx)))
+                )
+        self.assertEqual(0, self.written())
+
     def test_a_read_in_flight_writes_nothing(self):
         def hold(_, lines):
             has_read.set()

@@ -1,7 +1,9 @@
 """Concurrent calls, which share requests, and equal watches, which share a stream."""
 
 import asyncio
+import json
 import secrets
+import socket
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -9,9 +11,10 @@ from contextlib import aclosing
 from unittest import mock
 
 from proxy import Proxy
-from support import PATIENCE, SEEDS, run_program
+from support import PATIENCE, SEEDS, run_program, wait_until
 
 import kvstore.aio
+from kvstore._http import Connection
 from kvstore._process import Process
 
 TASKS = 100
@@ -92,6 +95,102 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
         kv = await self.connect(lose_half)
         sums = await asyncio.gather(*(kv.add(self.key) for _ in range(TASKS)))
         self.assertEqual(sorted(sums), list(range(1, TASKS + 1)))
+
+    async def test_a_retried_call_leaves_its_first_request_to_the_others(self):
+        rounds, is_retried, may_end = iter(range(9)), threading.Event(), threading.Event()
+        self.addCleanup(may_end.set)
+
+        def reject_first(path, lines):
+            number = next(rounds) if path == "/v1/batch" else None
+            lines.sort(key=lambda line: json.loads(line).get("index", 0))
+            if number == 0:
+                yield b'{"index":0,"problem":{"kind":"unavailable","retry":"here"}}'
+                is_retried.wait(PATIENCE)
+                yield lines.pop(1)
+                lines = lines[1:]
+            elif number == 1:
+                is_retried.set()
+            if number in (0, 1):
+                may_end.wait(PATIENCE)
+            yield from lines
+
+        self.enterContext(mock.patch("kvstore._exchange.SILENCE_SECONDS", PATIENCE))
+        kv = await self.connect(reject_first)
+        gets = [asyncio.create_task(kv.get(self.key)) for _ in range(3)]
+        await gets[1]
+        may_end.set()
+        await asyncio.wait_for(asyncio.gather(*gets), PATIENCE / 2)
+        self.assertEqual(0, kv._session.process().requests.count)
+
+    def test_an_interrupted_caller_leaves_no_response_for_later_ones(self):
+        send, interrupts = socket.socket.send, []
+
+        def send_and_interrupt(*arguments):
+            count = send(*arguments)
+            if interrupts and threading.current_thread() is threading.main_thread():
+                raise interrupts.pop()
+            return count
+
+        def put_when_gathering():
+            wait_until(lambda: process.gathering)
+            return kv.add(self.key)
+
+        with kvstore.Client(SEEDS, timeout=PATIENCE) as kv, ThreadPoolExecutor(1) as pool:
+            kv.get(self.key)
+            process = kv._session.process()
+            for store in list(process._idle):
+                process.drop_idle(store)
+            self.enterContext(mock.patch("socket.socket.send", send_and_interrupt))
+            self.enterContext(mock.patch("kvstore._exchange._CALLS_MAX", 2))
+            with mock.patch.object(process.requests, "count", 100), mock.patch("kvstore._exchange._LINGER_SECONDS", 1):
+                other = pool.submit(put_when_gathering)
+                interrupts.append(KeyboardInterrupt())
+                with mock.patch("kvstore._http.Connection.begin", autospec=True, side_effect=Connection.begin) as begin:
+                    with self.assertRaises(KeyboardInterrupt):
+                        kv.get(self.key)
+                    self.assertEqual(-1, begin.call_args_list[0].args[0]._socket.fileno())
+                process.requests.count = 0
+                for exchange in list(process.gathering.values()):
+                    exchange._gathered.set()
+                self.assertEqual(1, other.result(PATIENCE))
+
+    def test_an_interrupted_watch_takes_no_batch_from_the_others(self):
+        with kvstore.Client(SEEDS, timeout=PATIENCE) as kv:
+            interrupted, other = kv.watch(self.key), kv.watch(self.key)
+            while not next(interrupted).is_current:
+                pass
+            while not next(other).is_current:
+                pass
+            kv.put(self.key + "/first", "")
+            with mock.patch("kvstore._watch.to_batch", side_effect=KeyboardInterrupt):
+                self.assertRaises(KeyboardInterrupt, next, interrupted)
+            kv.put(self.key + "/second", "")
+            self.assertEqual(f"{self.key}/first".encode(), next(one for batch in other for one in batch.changes).key)
+
+    async def test_closing_a_watch_ends_its_wait_on_a_shared_stream(self):
+        closed, other = self.kv.watch(self.key), self.kv.watch(self.key)
+        await asyncio.gather(anext(closed), anext(other))
+
+        async def drain():
+            return [batch async for batch in closed]
+
+        draining = asyncio.create_task(drain())
+        await asyncio.sleep(0.1)
+        await closed.aclose()
+        await asyncio.wait_for(draining, PATIENCE)
+        await other.aclose()
+
+    def test_a_thread_that_cannot_start_is_tried_again(self):
+        start, failures = threading.Thread.start, [RuntimeError("can't start new thread")]
+
+        def fail_once(thread):
+            if thread.name == "kvstore-seed" and failures and threading.current_thread() is not threading.main_thread():
+                raise failures.pop()
+            start(thread)
+
+        with mock.patch("threading.Thread.start", fail_once), kvstore.Client(SEEDS, timeout=PATIENCE) as kv:
+            self.assertIsNone(kv.get(self.key))
+        self.assertFalse(failures)
 
     async def test_late_result_delays_no_other(self):
         kv, released = await self.connect_withholding(1)

@@ -23,8 +23,11 @@ internal sealed class CommitSteps
     /// <summary>For each operation of the caller, the mutation that has its result.</summary>
     public IReadOnlyList<Mutation> Operations => _lastOfEach;
 
-    /// <summary>The keys of the store's own checks that no other run can satisfy.</summary>
-    public List<ByteString> FinalKeys { get; } = [];
+    public IEnumerable<ByteString> JobKeys => _completions.Select(static one => one.Job.Key);
+
+    /// <summary>The touched keys that the store has not found.</summary>
+    public IEnumerable<ByteString> MissingKeys =>
+        _touches.Where(static one => one.Check.Expected.Revision == NoRevision).Select(static one => one.Put.Key);
 
     public bool NeedsReads => _ownChecks.Count > 0;
 
@@ -48,22 +51,28 @@ internal sealed class CommitSteps
     public void AddCompletion(JobHandle job)
     {
         _completions.Add((AddOwnCheck(job.Key), job));
-        FinalKeys.Add(job.Key);
         Add(new Mutation { Kind = MutationKind.Delete, Key = job.Key });
     }
 
     public async Task ReadAsync(RoutedCall call)
     {
+        if (_ownChecks.Count > CommitOperation.KeysMax)
+        {
+            throw GatewayException.Invalid(
+                $"{_ownChecks.Count} touches and completions, the limit is {CommitOperation.KeysMax}");
+        }
+
+        RequireTouchesAlone();
+        long bytes = 0;
         foreach ((Mutation check, JobHandle job) in _completions)
         {
             if (await RoutedJob.FindClaimedAsync(call, job) is { } claimed)
             {
                 check.Expected = new Expectation { Value = claimed.Value };
+                Count(claimed.Value);
             }
         }
 
-        RequireTouchesAlone();
-        long bytes = 0;
         for (int done = 0; done < _touches.Count;)
         {
             var asked = new MultiGetRequest { Keys = { _touches.Skip(done).Select(static one => one.Put.Key) } };
@@ -71,14 +80,17 @@ internal sealed class CommitSteps
             {
                 (Mutation check, Mutation put) = _touches[done++];
                 (check.Expected.Revision, put.Value) = (read.Found ? read.Revision : NoRevision, read.Value);
-                FinalKeys.AddRange(read.Found ? [] : [put.Key]);
-                bytes += read.Value.Length;
+                Count(read.Value);
             }
+        }
 
+        void Count(ByteString value)
+        {
+            bytes += value.Length;
             if (bytes > CommitOperation.BytesMax)
             {
                 throw GatewayException.Invalid(
-                    $"the values of the touched keys have more than a transaction's {CommitOperation.BytesMax} bytes");
+                    $"the touched values and completed jobs exceed a transaction's {CommitOperation.BytesMax} bytes");
             }
         }
     }

@@ -115,7 +115,11 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
 
         (Mutation Check, ulong? Proven)[] judged = [.. checks.Select(one => (one, draft.RevisionRead(one.Key)))];
         List<ByteString> refuted = [];
-        HashSet<ByteString> unproven = new(steps.FinalKeys, SeededKeys.Comparer);
+
+        // A new run would notice that a key is gone which this one has read.
+        HashSet<ByteString> unproven = new(
+            steps.JobKeys.Concat(steps.MissingKeys.Where(key => draft.RevisionRead(key) is null or 0)),
+            SeededKeys.Comparer);
         foreach ((Mutation check, ulong? proven) in judged)
         {
             if ((proven ?? draft.RevisionRead(check.Key) ?? check.Expected.Revision) != check.Expected.Revision)
@@ -127,6 +131,12 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
                 draft.Require(check.Key.Span, check.Expected.Revision);
                 unproven.Add(check.Key);
             }
+        }
+
+        // The store's own check of a key would exempt it from a proven range too.
+        foreach (Mutation own in writes.Where(one => steps.IsOwnCheck(one) && draft.RevisionRead(one.Key) == 0))
+        {
+            draft.Require(own.Key.Span, revision: 0);
         }
 
         Array.ForEach(writes, draft.Write);

@@ -70,6 +70,7 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
         await call.AdmitAsync(new Request { View = new ViewStep() });
         try
         {
+            await FindStoresAsync();
             var tell = new TellViewOperation(parts, keeps) { TimeoutMs = Math.Min(call.LeftMs, 1_000) };
             await call.RunAtStoresAsync(tell);
         }
@@ -84,10 +85,20 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
 
     private static ByteString After(ByteString key) => ByteString.CopyFrom([.. key.Span, 0]);
 
+    /// <summary>Another store may have opened the view, before this one has routed any call.</summary>
+    private ValueTask FindStoresAsync() => call.RunAtStoresAsync(new RoutesOperation
+    {
+        WantedStoreIds = [.. parts.SelectMany(static part => part.StoreIds).Distinct()],
+        StoresOnly = true,
+        AcceptsStoreRoutes = true,
+        TimeoutMs = call.LeftMs,
+    });
+
     private async Task<ViewRows> ReadAsync(KeyInterval range, ByteString[]? sorted)
     {
         // One page may have the largest value.
         GatewayException.ThrowIf(call.Port.TryReserve(2 * BytesTarget) ? null : call.Port.Reject());
+        await FindStoresAsync();
         var found = new ScanResponse();
         (int place, int listed, long bytes) = (0, 0, 0);
         ByteString? next = range.Start;

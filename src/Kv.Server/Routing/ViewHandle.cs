@@ -1,6 +1,7 @@
 // Owns the text by which a caller names an open view: where each region's part is kept. Any store can read it from
 // that.
 using Kv.Client.Core;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Server.Routing;
@@ -21,8 +22,9 @@ internal static class ViewHandle
             output.WriteUInt64(part.RegionTime);
             output.WriteUInt32((uint)part.StoreIds.Count);
             part.StoreIds.ToList().ForEach(output.WriteUInt64);
-            output.WriteUInt32((uint)part.Committed.Count);
-            part.Committed.ToList().ForEach(output.WriteMessage);
+            List<TransactionId> hashed = WithoutPlainIds(part.Committed);
+            output.WriteUInt32((uint)hashed.Count);
+            hashed.ForEach(output.WriteMessage);
         }
     });
 
@@ -48,6 +50,15 @@ internal static class ViewHandle
         OpaqueText.Require(parts.Count > 0);
         return parts;
     });
+
+    /// <summary>
+    /// The store's own client gets the plain id of a transaction beside the hashed one. That is a secret (Access law).
+    /// </summary>
+    private static List<TransactionId> WithoutPlainIds(IReadOnlyList<TransactionId> ids)
+    {
+        HashSet<TransactionId> all = [.. ids];
+        return [.. ids.Where(id => !all.Contains(TransactionIdentity.FromMessage(id)!.Value.Hashed().ToMessage()))];
+    }
 
     /// <summary>A forged count takes no memory: the reads fail at the end of the text.</summary>
     private static IEnumerable<T> Repeat<T>(uint count, Func<T> read)

@@ -49,6 +49,21 @@ public sealed class CommitTests(LibraryStore store) : IClassFixture<LibraryStore
         Assert.Equal("1", await store.Kv.GetTextAsync("n" + _id, Token));
     }
 
+    [Theory]
+    [InlineData("'ranges':[{'prefix':'KEY'}]", false)]
+    [InlineData("'keys':['KEY']", true)]
+    public async Task Touch_OfAKeyThatHasComeOrGoneSinceItsProof_IsAConflict(string read, bool didExist)
+    {
+        string key = "a" + _id;
+        await (didExist ? (Task)store.Kv.PutAsync(key, "", Token).AsTask() : Task.CompletedTask);
+        JsonNode proof = (await store.CallAsync("read", $"{{{read.Replace("KEY", key)}}}"))["proof"]!;
+        await store.Kv.BatchAsync(didExist ? new WriteBatch().Delete(key) : new WriteBatch().Put(key, ""), Token);
+
+        JsonNode problem = await store.CallAsync("transact", $"{{'proofs':['{proof}'],'operations':[{Touch("a")}]}}");
+
+        Assert.Equal("conflict", $"{problem["kind"]}");
+    }
+
     [Fact]
     public async Task Touch_OfAKeyThatTheCommitAlsoWrites_IsRejected()
     {

@@ -35,6 +35,23 @@ public sealed class JobCallTests(LibraryStore store) : IClassFixture<LibraryStor
     }
 
     [Fact]
+    public async Task Completions_AreReadOnlyUpToTheSizeOfATransaction()
+    {
+        await Queue.EnqueueAsync(new string('x', 60_000), cancellationToken: Token);
+        string job = await PollAsync();
+        await CallAsync("claim", job);
+        string completions = string.Join(',', Enumerable.Repeat($"{{'op':'complete','job':'{job}'}}", 200));
+
+        JsonNode problem = await store.CallAsync("transact", $"{{'operations':[{completions}]}}");
+
+        Assert.Contains("completed jobs exceed", $"{problem["detail"]}");
+    }
+
+    [Fact]
+    public async Task Poll_ThatIsRetriedAfterItsWait_HasNoOffers() =>
+        Assert.Empty((await store.CallAsync("jobs?wait_ms=0", $"{{'queue':'{_queue}'}}"))["offers"]!.AsArray());
+
+    [Fact]
     public async Task Offer_ThatIsNotClaimed_GoesToAnotherWorker_AndOnlyOneGetsTheJob()
     {
         await Queue.EnqueueAsync("mail", cancellationToken: Token);

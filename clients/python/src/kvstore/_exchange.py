@@ -3,6 +3,7 @@
 No thread or task belongs to it. One of its callers drives it until that one's own call has ended, and then the next.
 """
 
+import asyncio
 import math
 import time
 from collections.abc import Callable, Hashable
@@ -73,29 +74,35 @@ class _Attempt:
 
 
 class Exchange:
-    def __init__(self, process: Process, cluster: Cluster, token: str, first: Call, is_over: Callable[[Call], bool]):
+    """Further calls of an equal `subject` may join it until it begins."""
+
+    def __init__(
+        self,
+        process: Process,
+        cluster: Cluster,
+        token: str,
+        first: Call,
+        is_over: Callable[[Call], bool],
+        subject: Hashable = None,
+    ) -> None:
         self._process, self._cluster, self._token, self._is_over = process, cluster, token, is_over
-        self._route = first.route
+        self._route, self._subject = first.route, subject
         self._silence = min(SILENCE_SECONDS, first.timeout / 2)
-        self._calls, self._driver, self._byte_count = [first], first, len(first.body)
+        self._open = {first: None}  # In order. A call that has ended here may be retried in another exchange.
+        self._driver, self._byte_count = first, len(first.body)
         self._attempts: list[_Attempt] = []
-        self._subject: Hashable = None
         self._gathered = Signal()
         self._has_begun = self._is_counted = False
         self._last_store, self._copy_at = cluster.current, 0.0
 
-    def offer(self, subject: Hashable) -> None:
-        """Lets further calls join. Under the process's lock, like `try_join`."""
-        if self._byte_count < _SHARED_BYTES_MAX:
-            self._subject, self._process.gathering[subject] = subject, self
-
     def try_join(self, call: Call) -> bool:
+        """Under the process's lock."""
         if self._byte_count + len(call.body) > _SHARED_BYTES_MAX:
             return False
-        self._calls.append(call)
-        self._byte_count += len(call.body)
         call.woken = Signal()
-        if len(self._calls) == _CALLS_MAX:
+        self._open[call] = None
+        self._byte_count += len(call.body)
+        if len(self._open) == _CALLS_MAX:
             self._stop_gathering()
         return True
 
@@ -103,20 +110,33 @@ class Exchange:
         """Returns when the call has an outcome."""
         try:
             if call.woken is not None:
-                await call.woken.wait()
-            while call.outcome is None:
+                await call.woken.wait(call.deadline - time.monotonic() + SILENCE_SECONDS)
+            elif self._subject is not None and self._byte_count < _SHARED_BYTES_MAX:
+                self._process.gathering[self._subject] = self
+            while self._driver is call and call in self._open:
                 await (self._advance() if self._has_begun else self._begin())
+        except BaseException as error:
+            if self._driver is call and self._has_begun and not isinstance(error, asyncio.CancelledError):
+                self._abandon()
+            raise
         finally:
             if call.outcome is None or self._driver is call:
                 self._leave(call)
 
+    def _abandon(self) -> None:
+        """A signal's handler can raise between any two steps. So nobody knows what was sent and read."""
+        while self._attempts:
+            self._attempts.pop().connection.close()
+        self._fail(list(self._open), Failure("in_doubt", "another caller was interrupted"), self._last_store)
+
     def _leave(self, call: Call) -> None:
         with self._process.lock:
-            if call.outcome is None:
-                call.outcome = Failure("in_doubt", "the call was cancelled")
+            if call in self._open:
+                call.is_in_doubt |= call.is_write and self._has_begun
+                self._end(call, Failure("unavailable", "no response in time"), None)
             if self._driver is not call:
                 return
-            if successor := next((one for one in self._calls if one.outcome is None), None):
+            if successor := next(iter(self._open), None):
                 self._driver = successor
                 self._wake(successor)
                 return
@@ -125,7 +145,7 @@ class Exchange:
                 attempt.connection.close()
             if self._is_counted:
                 self._process.requests.leave()
-                for other in self._process.gathering.values():
+                for other in list(self._process.gathering.values()):
                     other._gathered.set()
 
     def _stop_gathering(self) -> None:
@@ -144,7 +164,7 @@ class Exchange:
         if self._is_counted or self._route.is_lasting:
             with self._process.lock:
                 self._stop_gathering()
-            self._has_begun = True
+                self._has_begun = True
             self._start(self._cluster.current)
 
     async def _advance(self) -> None:
@@ -156,7 +176,7 @@ class Exchange:
         check_not_forked(self._process.pid, "call")
         for attempt in self._attempts.copy():
             self._read(attempt)
-        if self._driver.outcome is not None:
+        if self._driver not in self._open:
             return
         self._end_overdue(Failure("unavailable", "no response in time"))
         if self._attempts and self._route.is_copied and time.monotonic() >= self._next_copy():
@@ -166,7 +186,7 @@ class Exchange:
             self._start(self._cluster.after(self._last_store))
 
     def _next_deadline(self) -> float:
-        return min([call.deadline for call in self._calls if call.outcome is None], default=0)
+        return min([call.deadline for call in list(self._open)], default=0)
 
     def _next_copy(self) -> float:
         """Silence never ends an attempt. A copy follows when all attempts are silent."""
@@ -178,8 +198,8 @@ class Exchange:
 
     def _end_overdue(self, failure: Failure) -> None:
         now = time.monotonic()
-        for call in self._calls:
-            if call.outcome is None and (call.deadline <= now or self._is_over(call)):
+        for call in list(self._open):
+            if call.deadline <= now or self._is_over(call):
                 sent = [one for one in self._attempts if call in one.pending]
                 call.is_in_doubt |= call.is_write and any(one.connection.has_sent for one in sent)
                 for name in [one.store.seed for one in sent] or ["this client"]:
@@ -188,7 +208,7 @@ class Exchange:
 
     def _start(self, store: Store) -> None:
         check_not_forked(self._process.pid, "call")
-        if not (calls := [call for call in self._calls if call.outcome is None]):
+        if not (calls := list(self._open)):
             return
         is_copy = bool(self._attempts)
         request = self._request_of(calls, store, has_heartbeats=is_copy or self._route.is_lasting)
@@ -239,7 +259,7 @@ class Exchange:
             attempt.pending.difference_update(calls)
             if "problem" in message and message["problem"].get("kind") not in _OUTCOMES:
                 self._fail(calls, Failure.of(message["problem"], self._token), attempt.store)
-            elif calls[0].outcome is None:
+            elif calls[0] in self._open:
                 if self._cluster.current is self._attempts[0].store:
                     self._cluster.current = attempt.store
                 calls[0].stream = connection if self._route is WATCH else None
@@ -264,7 +284,7 @@ class Exchange:
     def _fail(self, calls: list[Call], failure: Failure, store: Store) -> None:
         """While another attempt may succeed, a failure does not count."""
         for call in calls:
-            if call.outcome is None:
+            if call in self._open:
                 call.is_in_doubt |= call.is_write and failure.kind == "in_doubt"
                 call.reasons[store.seed] = failure.reason
                 is_final = failure.retry == "never" and not call.is_write
@@ -272,8 +292,11 @@ class Exchange:
                     self._end(call, failure, store)
 
     def _end(self, call: Call, outcome: Message | Failure, store: Store | None) -> None:
-        call.store, call.outcome = store, outcome
-        self._wake(call)
+        with self._process.lock:
+            if call in self._open:
+                del self._open[call]
+                call.store, call.outcome = store, outcome
+                self._wake(call)
 
     @staticmethod
     def _wake(call: Call) -> None:

@@ -14,6 +14,7 @@ from types import CoroutineType, FrameType, FunctionType, MethodType, ModuleType
 _NESTING_MAX = 4
 _REFERENCES_MAX = 8
 _OBJECTS_MAX = 2_000
+_ITEMS_MAX = 64
 
 # These refer to much that their holder does not use.
 _HUBS = (type, ModuleType, FrameType, threading.Thread, asyncio.Future, asyncio.AbstractEventLoop, Executor)
@@ -39,7 +40,11 @@ def running_work(transaction: object, function: object, earlier_threads: list[th
         if not is_cancelled and _leads_to(thread, transaction):
             return "a thread"
     tasks = filter(is_running, asyncio.all_tasks()) if current_task() else ()
-    return "a task" if any(_takes(task.get_coro(), transaction, function) for task in tasks) else None
+    # An older task may share an object on which the function keeps the transaction.
+    is_kept = _leads_to((function, getattr(function, "__globals__", None)), transaction)
+    holders = (holder for task in tasks for holder in _arguments_of(task.get_coro(), function))
+    is_held = any(one is transaction or (not is_kept and _has_attribute(one, transaction)) for one in holders)
+    return "a task" if is_held else None
 
 
 def current_task() -> "asyncio.Task[object] | None":
@@ -69,19 +74,32 @@ def _is_work(result: object, transaction: object) -> bool:
     return inspect.isawaitable(result) or inspect.isasyncgen(result)
 
 
-def _takes(call: object, transaction: object, function: object, levels: int = _NESTING_MAX) -> bool:
-    """Follows only arguments and closures. An older task may share an object on which the function keeps it."""
+def _arguments_of(call: object, function: object, levels: int = _NESTING_MAX) -> Iterator[object]:
+    """Also yields closures, and the arguments of the calls among them."""
     parts: list[object] = []
     if type(call) is CoroutineType:
         code, variables = call.cr_code, inspect.getcoroutinelocals(call)
-        count = code.co_argcount + code.co_kwonlyargcount + bool(code.co_flags & inspect.CO_VARARGS)
+        count = code.co_argcount + code.co_kwonlyargcount
+        count += bool(code.co_flags & inspect.CO_VARARGS) + bool(code.co_flags & inspect.CO_VARKEYWORDS)
         parts = [variables.get(name) for name in code.co_varnames[:count] + code.co_freevars]
     elif type(call) is FunctionType and call is not function:
         with suppress(ValueError):  # A cell is empty.
             parts = [cell.cell_contents for cell in call.__closure__ or ()]
     elif type(call) in (tuple, partial, MethodType):
         parts = gc.get_referents(call)
-    return call is transaction or (levels > 0 and any(_takes(one, transaction, function, levels - 1) for one in parts))
+    for part in parts:
+        yield part
+        if levels > 1:
+            yield from _arguments_of(part, function, levels - 1)
+
+
+def _has_attribute(holder: object, transaction: object) -> bool:
+    """An item of a small collection counts too, such as a keyword argument."""
+    if issubclass(type(holder), _HUBS) or (isinstance(holder, dict | list | set) and len(holder) > _ITEMS_MAX):
+        return False
+    parts = _parts_of(holder)
+    parts += [value for one in parts if type(one) is dict and len(one) <= _ITEMS_MAX for value in one.values()]
+    return any(part is transaction for part in parts)
 
 
 def _leads_to(holder: object, transaction: object) -> bool:

@@ -111,10 +111,9 @@ class Session:
         subject = (call.route, cluster, token, None if is_blocking.get() else asyncio.get_running_loop())
         with process.lock:
             exchange: Exchange | None = process.gathering.get(subject)
-            if exchange is None or not exchange.try_join(call):
-                exchange = Exchange(process, cluster, token, call, is_over)
-                exchange.offer(subject)
-        return exchange
+            if exchange is not None and exchange.try_join(call):
+                return exchange
+        return Exchange(process, cluster, token, call, is_over, subject)
 
     def _accept(self, result: Message, began: float) -> Message:
         if began > self._next_search and time.monotonic() - began > _SLOW_SECONDS:

@@ -44,6 +44,7 @@ class _Report:
     """What the stores of one cluster have said about it."""
 
     is_primary: bool = True
+    role: str = "it is a primary"
     term: int = -1  # No store has told one yet.
     named_ids: set[str] = field(default_factory=set)
 
@@ -133,7 +134,7 @@ class Sites:
             return final[0]
         facts = [f"{seed}: {failure.reason}" for seed, failure in failures.items()] + [*self._unresolved.values()]
         if self._reports:
-            facts += [f"cluster {id} is {'a' if one.is_primary else 'no'} primary" for id, one in self._reports.items()]
+            facts += [f"cluster {id}: {one.role}" for id, one in self._reports.items()]
             facts.append("no site is known to be the primary. To use another, pass its seeds and any_site=True")
         return Failure("unavailable", "; ".join(facts) or "no seed has responded")
 
@@ -157,11 +158,11 @@ class Sites:
             best = min(store.seconds for store in stores)
             near = [store for store in stores if store.seconds <= 2 * best + _NEAR_SECONDS]
             if cluster is None or cluster.id != chosen:
-                header = f"Kv-Cluster: {chosen}\r\nKv-Any-Site: true" if self._any_site else f"Kv-Primary: {chosen}"
+                header = f"Kv-Cluster: {chosen}\r\n" + ("Kv-Any-Site: true\r\n" if self._any_site else "")
                 if cluster is not None:
                     _log.warning("cluster %s has taken the place of cluster %s", chosen, cluster.id)
                     self.moves += 1
-                self.cluster = Cluster(chosen, header + "\r\n", stores, random.choice(near))
+                self.cluster = Cluster(chosen, header, stores, random.choice(near))
             else:
                 cluster.stores = stores
                 if cluster.current not in (near if has_times else stores):
@@ -209,11 +210,14 @@ class Sites:
                 self._asking.discard(question)
                 done.set()
 
-        with self._process().lock, suppress(RuntimeError):  # No thread can be started.
+        with self._process().lock:
             if question not in self._asking:
                 self._asking.add(question)
-                run_in_thread("kvstore-seed", run())
-                return done
+                try:
+                    run_in_thread("kvstore-seed", run())
+                    return done
+                except RuntimeError:  # No thread can be started now.
+                    self._asking.discard(question)
         done.set()
         return done
 
@@ -249,6 +253,7 @@ class Sites:
             report = self._reports.setdefault(said["id"], _Report(named_ids={said["id"]}))
             if (site := said.get("site")) and int(site["term"]) >= report.term:
                 report.is_primary, report.term = site["is_primary"], int(site["term"])
+                report.role = site["why_not_primary"] or _Report.role
                 report.named_ids = report.named_ids.union(site["partners"])
             store.cluster_id, store.is_direct, store.failure = said["id"], said["address"] == store.seed, None
             store.seconds = math.inf if said["not_ready"] else time.monotonic() - began

@@ -165,7 +165,11 @@ def run_blocking(coroutine: Coroutine[object, None, T]) -> T:
 
 
 def run_in_thread(name: str, coroutine: Coroutine[object, None, None]) -> None:
-    threading.Thread(target=copy_context().run, args=(run_blocking, coroutine), name=name, daemon=True).start()
+    try:
+        threading.Thread(target=copy_context().run, args=(run_blocking, coroutine), name=name, daemon=True).start()
+    except RuntimeError:
+        coroutine.close()
+        raise
 
 
 def back_off(attempt: int) -> float:

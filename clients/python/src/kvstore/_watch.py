@@ -1,8 +1,10 @@
 """Watches, which resume from their cursor after a failure. Equal watches share one stream."""
 
+import asyncio
 import logging
 import time
 from collections import deque
+from collections.abc import Callable
 from urllib.parse import urlencode
 
 from ._errors import UnavailableError
@@ -34,11 +36,16 @@ class _Feed:
         self._cluster = session.sites.cluster
         self._has_warned = False
 
-    async def read(self, ends: float) -> None:
+    async def read(self, ends: float, has_left: Callable[[], bool]) -> None:
         """Returns with a batch, at the end, or after a failure that another attempt may get past."""
         try:
-            if message := await (self._receive(self._call, ends) if self._call else self._open(ends)):
+            if message := await (self._receive(self._call, ends, has_left) if self._call else self._open(ends)):
                 self._add(to_batch(message))
+        except BaseException as error:
+            # A signal's handler can raise after a batch was taken from the stream. The others resume from the cursor.
+            if not isinstance(error, asyncio.CancelledError):
+                self.close()
+            raise
         finally:
             self.is_busy = False
             self.wake()
@@ -88,12 +95,12 @@ class _Feed:
         self._has_warned = True
         return None
 
-    async def _receive(self, call: Call, ends: float) -> Message | None:
+    async def _receive(self, call: Call, ends: float, has_left: Callable[[], bool]) -> Message | None:
         assert call.stream and call.store and self._cluster
         stream = call.stream
         try:
             while not stream.messages and self._cluster is self._session.sites.cluster:
-                if (now := time.monotonic()) >= ends:
+                if (now := time.monotonic()) >= ends or has_left():
                     return None
                 await wait_for([stream], min(ends, stream.moved_at + SILENCE_SECONDS) - now)
                 check_not_forked(self._process.pid, "watch")
@@ -154,7 +161,7 @@ class Watch:
                     return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
                 was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
             if not was_busy:
-                await feed.read(self._ends)
+                await feed.read(self._ends, lambda: self._is_closed)
             elif not await changed.wait(self._seconds_left()) and not self._has_response:
                 raise UnavailableError("no store served the watch in time")
         return None

@@ -35,6 +35,9 @@ internal sealed class RoutesOperation : ClientOperation, IRoutesAsker
     /// <summary>It asks for the write mode, which only a store with replicas knows.</summary>
     internal bool AsksForSite { get; init; }
 
+    /// <summary>If the client knows all these stores, it completes without asking, and has no routes.</summary>
+    internal IReadOnlyList<ulong>? WantedStoreIds { get; init; }
+
     internal override SiteChange AfterSiteChange => SiteChange.Moves;
 
     bool IRoutesAsker.AcceptsStoreRoutes => AcceptsStoreRoutes;
@@ -47,6 +50,12 @@ internal sealed class RoutesOperation : ClientOperation, IRoutesAsker
 
     internal override void Begin(ClientPump pump)
     {
+        if (WantedStoreIds?.All(id => pump.LaneOf(id) is not null) == true)
+        {
+            pump.Finish(this, error: null);
+            return;
+        }
+
         _call = new PlacementCall(pump, this, first: AsksForSite ? pump.Site.Serving : null);
         _call.Dispatch();
     }

@@ -22,6 +22,7 @@ internal static class ClusterRoute
             {
                 json.WriteStartObject("site");
                 json.WriteBoolean("is_primary", WriteModes.IsPrimary(site.Mode));
+                json.WriteString("why_not_primary", WriteModes.WhyNotPrimary(site.Mode));
                 json.WriteBoolean("is_read_only", WriteModes.WhyReadOnly(site.Mode) is not null);
                 json.WriteString("term", $"{WriteModes.TermOf(site.Mode)}");
                 json.WriteTexts("partners", PartnersOf(site).Select(static id => new ClusterId(id).ToString()));

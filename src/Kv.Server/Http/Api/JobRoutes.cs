@@ -30,9 +30,9 @@ internal static class JobRoutes
             body.Number("retry_delay_ms", 0) ?? (long)Defaults.RetryDelay.TotalMilliseconds,
             body.Number("retry_delay_max_ms", 0) ?? (long)Defaults.RetryDelayMax.TotalMilliseconds);
         int count = (int)Math.Min(body.Number("count", 1) ?? 1, JobSearch.OffersMax);
-        if (request.WaitMs == 0)
+        if (request.Text("wait_ms") is null)
         {
-            throw GatewayException.Invalid($"wait_ms must be from 1 to {RoutedCall.TimeoutMsMax}");
+            throw GatewayException.Invalid("the parameter wait_ms is missing");
         }
 
         using CancellationTokenSource patience = request.NewPatience();
