@@ -75,7 +75,8 @@ public sealed class ClientPortTests(LibraryStore store) : IClassFixture<LibraryS
 
         Assert.Equal($"{new Base.ClusterId((await store.Server.StatusAsync()).ClusterId)}", $"{cluster["id"]}");
         Assert.Equal(
-            """{"is_primary":true,"is_read_only":false,"term":"0","partners":[]}""", cluster["site"]!.ToJsonString());
+            """{"is_primary":true,"why_not_primary":null,"is_read_only":false,"term":"0","partners":[]}""",
+            cluster["site"]!.ToJsonString());
         Assert.Equal(1 << 20, (int)cluster["limits"]!["value_bytes"]!);
         Assert.Contains("read", cluster["calls"]!.AsArray().GetValues<string>());
     }

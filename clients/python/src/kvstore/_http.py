@@ -168,10 +168,14 @@ class Connection:
 
     def _take_lines(self, text: bytearray) -> None:
         self._line += text
-        if b"\n" in text:
-            lines, _, self._line = self._line.rpartition(b"\n")
+        if (end := text.rfind(b"\n")) >= 0:
+            end += len(self._line) - len(text)
+            lines = self._line[:end].decode().strip()
+            del self._line[: end + 1]
             # An empty line is a heartbeat.
-            parsed = json.loads((b"[%b]" % b",".join(filter(None, lines.split(b"\n")))).decode())
+            if "\n" in lines:
+                lines = ",".join(filter(None, lines.split("\n")))
+            parsed = json.loads(f"[{lines}]")
             self.messages += parsed if self._status < 400 else [{"problem": one} for one in parsed]
 
 

@@ -1,13 +1,17 @@
 """Reads of many keys, a page at a time."""
 
 import math
+from binascii import a2b_base64
 from collections.abc import Iterable
+from functools import partial
+from itertools import pairwise
 from urllib.parse import urlencode
 
 from ._errors import InvalidRequestError
 from ._exchange import Route
+from ._http import Message
 from ._session import Session
-from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_entries, to_range, to_seconds
+from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_range, to_seconds
 
 _SCAN = Route("POST /v1/scan?")
 
@@ -30,7 +34,7 @@ class Scan:
         self.token: str | None = None  # Of the rows after those that were returned.
         self._session, self._left = session, math.inf if limit is None else limit
         self._page_rows = _FIRST_PAGE_ROWS
-        self._form: dict[str, object] = {name: "" for name, is_set in flags.items() if is_set}
+        self._form: dict[str, object] = {name: "" for name, is_set in (flags | {"packed": True}).items() if is_set}
         if not to_bytes(delimiter):
             self._form |= to_range(prefix, start, end)._asdict()
         elif isinstance(prefix, KeyRange) or start or end:
@@ -45,8 +49,18 @@ class Scan:
         form = self._form | {"limit": int(min(self._left, self._page_rows)), "continuation": self.token or ""}
         page = await self._session.call(_SCAN, urlencode(form).encode())
         self.token, self._page_rows = page["continuation"], _PAGE_ROWS
-        self._left = self._left - len(page["rows"]) if self.token else 0
-        return to_entries(page["rows"])
+        rows = _unpack(page["packed"])
+        self._left = self._left - len(rows) if self.token else 0
+        return rows
+
+
+def _unpack(packed: Message) -> list[Entry]:
+    """The hot loop of a scan."""
+    data, ends = a2b_base64(packed["bytes"]), packed["ends"]
+    parts = [data[start:end] for start, end in pairwise([0, *ends])]
+    ttls = [ms / 1000 if ms else None for ms in packed["ttls_ms"]]
+    fields = zip(parts[::2], parts[1::2], map(int, packed["revisions"]), ttls, strict=True)
+    return list(map(partial(tuple.__new__, Entry), fields))
 
 
 def to_keys(keys: Iterable[Data]) -> list[bytes]:

@@ -210,20 +210,7 @@ def to_entry(key: bytes, row: Message | None) -> Entry | None:
 
 
 def to_entries(rows: list[Message]) -> list[Entry]:
-    """The hot loop of a scan. A row without a revision stands for a level below a delimiter."""
-    new, decode = tuple.__new__, a2b_base64
-    return [
-        new(
-            Entry,
-            (
-                decode(row["key"]) if "key_encoding" in row else row["key"].encode(),
-                decode(row["value"]) if "value_encoding" in row else row.get("value", "").encode(),
-                row.get("revision", 0),
-                row["ttl_ms"] / 1000 if "ttl_ms" in row else None,
-            ),
-        )
-        for row in rows
-    ]
+    return [entry for row in rows if (entry := to_entry(bytes_in(row, "key"), row))]
 
 
 def to_batch(message: Message) -> Batch:

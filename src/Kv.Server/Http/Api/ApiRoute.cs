@@ -25,7 +25,9 @@ internal sealed record ApiRoute(
     public const int JsonCopies = 6;
 
     private static readonly string[] ScanParameters =
-        ["prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter", "look_ahead"];
+    [
+        "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter", "look_ahead", "packed",
+    ];
 
     private static readonly string[] WatchParameters = ["prefix", "start", "end", "from_now", "keys_only", "cursor"];
 

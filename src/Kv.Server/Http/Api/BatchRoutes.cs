@@ -22,6 +22,7 @@ internal static class BatchRoutes
         var whole = new ScanOptions { Start = start.Memory, End = end.Memory, Reverse = reverse };
         ScanOptions? rest = PageToken.Continue(
             whole with { Prefix = prefix.Memory, Delimiter = delimiter.Memory }, request.Text("continuation"));
+        bool isPacked = request.Flag("packed");
         int limit = (int)(request.Number("limit", 1, RowsMax) ?? RowsDefault);
         ScanResponse page = rest is null ? new() : await request.Call.ScanAsync(new ScanRequest
         {
@@ -41,7 +42,15 @@ internal static class BatchRoutes
 
         await request.Http.RespondAsync(json =>
         {
-            json.WriteRows(page.Rows, keysOnly);
+            if (isPacked)
+            {
+                PackedRows.Write(json, page.Rows);
+            }
+            else
+            {
+                json.WriteRows(page.Rows, keysOnly);
+            }
+
             json.WriteString("continuation", page.More ? PageToken.After(page.Rows[^1].Key.Span, reverse) : null);
         });
     }
