@@ -192,6 +192,27 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             self.assertIsNone(kv.get(self.key))
         self.assertFalse(failures)
 
+    async def test_pushback_lowers_the_limit_of_requests_and_success_raises_it(self):
+        rejections = iter([True])
+        limited = b'{"index":0,"problem":{"kind":"limited","retry":"here"}}'
+        kv = await self.connect(lambda path, lines: [limited] if path == "/v1/batch" and next(rejections, 0) else lines)
+        requests = kv._session.process().requests
+        await kv.get(self.key)
+        self.assertEqual(2.5, requests.limit)
+        await asyncio.gather(*(kv.scan_page(self.key) for _ in range(TASKS)))
+        self.assertGreater(requests.limit, 10)
+
+    async def test_updates_of_one_key_take_turns_and_commit_once_each(self):
+        async def increment(tx):
+            tx.put(self.key, str(int(await tx.get(self.key) or 0) + 1))
+
+        self.enterContext(mock.patch("kvstore._transaction._STALL_SECONDS", PATIENCE))
+        kv = await self.connect()
+        await asyncio.gather(*(kv.transact(increment) for _ in range(20)))
+        self.assertEqual(b"20", await kv.get(self.key))
+        # A run that has read before the last commit, and finds the turn free, has one conflict.
+        self.assertLess(sum(path == "/v1/transact" for path, _ in self.proxy.requests), 30)
+
     async def test_late_result_delays_no_other(self):
         kv, released = await self.connect_withholding(1)
         [late] = await self.wait_until_pending({asyncio.create_task(kv.get(self.key)) for _ in range(TASKS)}, 1)

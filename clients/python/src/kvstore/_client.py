@@ -173,22 +173,22 @@ class Client:
 
     def transact(self, function: Callable[[Transaction], T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
-        runs = Runs(self._session, function)
-        while True:
-            transaction = Transaction(self._session, runs)
-            references = sys.getrefcount(transaction)
-            try:
-                result = function(transaction)
-            except Exception as error:
-                if run_blocking(transaction._abort(error)):
-                    raise
-            else:
-                is_shared = sys.getrefcount(transaction) > references
-                if run_blocking(transaction._commit(result, is_shared=is_shared)):
-                    return result
-            finally:
-                transaction._has_ended = True
-            run_blocking(runs.after_conflict())
+        with closing(Runs(self._session, function)) as runs:
+            while True:
+                transaction = Transaction(self._session, runs)
+                references = sys.getrefcount(transaction)
+                try:
+                    result = function(transaction)
+                except Exception as error:
+                    if run_blocking(transaction._abort(error)):
+                        raise
+                else:
+                    is_shared = sys.getrefcount(transaction) > references
+                    if run_blocking(transaction._commit(result, is_shared=is_shared)):
+                        return result
+                finally:
+                    transaction._has_ended = True
+                run_blocking(runs.after_conflict())
 
     @contextmanager
     def lock(

@@ -92,8 +92,8 @@ class Exchange:
         self._driver, self._byte_count = first, len(first.body)
         self._attempts: list[_Attempt] = []
         self._gathered = Signal()
-        self._has_begun = self._is_counted = False
-        self._last_store, self._copy_at = cluster.current, 0.0
+        self._has_begun = self._is_counted = self._was_limited = False
+        self._last_store, self._copy_at, self._began = cluster.current, 0.0, 0.0
 
     def try_join(self, call: Call) -> bool:
         """Under the process's lock."""
@@ -144,7 +144,7 @@ class Exchange:
             for attempt in self._attempts:
                 attempt.connection.close()
             if self._is_counted:
-                self._process.requests.leave()
+                self._process.end_request(self._began, was_limited=self._was_limited)
                 for other in list(self._process.gathering.values()):
                     other._gathered.set()
 
@@ -164,7 +164,7 @@ class Exchange:
         if self._is_counted or self._route.is_lasting:
             with self._process.lock:
                 self._stop_gathering()
-                self._has_begun = True
+                self._has_begun, self._began = True, time.monotonic()
             self._start(self._cluster.current)
 
     async def _advance(self) -> None:
@@ -283,6 +283,7 @@ class Exchange:
 
     def _fail(self, calls: list[Call], failure: Failure, store: Store) -> None:
         """While another attempt may succeed, a failure does not count."""
+        self._was_limited |= failure.kind == "limited"
         for call in calls:
             if call in self._open:
                 call.is_in_doubt |= call.is_write and failure.kind == "in_doubt"

@@ -16,7 +16,7 @@ from ._http import Connection
 from ._seeds import Store
 from ._waiting import Gate
 
-_REQUESTS_MAX = 128
+_REQUESTS_MIN, _REQUESTS_MAX = 2, 128
 _IDLE_SECONDS = 30
 
 
@@ -36,6 +36,17 @@ class Process:
         self._idle: dict[Store, list[Connection]] = {}
         self._all = WeakSet[Connection]()
         self._is_closed = False
+        self._halved_at = 0.0
+
+    def end_request(self, began: float, *, was_limited: bool) -> None:
+        """Rejections cost a store time too. So its pushback halves the requests, once for all that were in flight."""
+        requests = self.requests
+        if not was_limited:
+            requests.limit = min(requests.limit + 1 / requests.limit, _REQUESTS_MAX)
+        elif began > self._halved_at:
+            requests.limit = max(min(requests.limit, requests.count) / 2, _REQUESTS_MIN)
+            self._halved_at = time.monotonic()
+        requests.leave()
 
     def connect(self, store: Store, *, is_fresh: bool) -> Connection:
         while not is_fresh and (connection := self._take_idle(store)):
@@ -59,11 +70,18 @@ class Process:
         while connection := self._take_idle(store):
             connection.close()
 
+    def gate_of(self, subject: Hashable) -> Gate:
+        """It lasts for as long as a caller has it."""
+        with self.lock:
+            return self._turns.setdefault(subject, Gate(1))
+
+    def has_gate(self, subject: Hashable) -> bool:
+        return subject in self._turns
+
     @asynccontextmanager
     async def turn(self, subject: Hashable, deadline: float) -> AsyncIterator[None]:
         """Runs the block of one caller after the other. At the deadline, a caller goes on without its turn."""
-        with self.lock:
-            gate = self._turns.setdefault(subject, Gate(1))
+        gate = self.gate_of(subject)
         has_turn = await gate.enter(deadline)
         try:
             yield

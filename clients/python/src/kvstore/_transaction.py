@@ -31,15 +31,18 @@ from ._values import (
     to_json,
     to_number,
 )
-from ._waiting import back_off
+from ._waiting import Gate, back_off
 
 # Once it has read, a transaction may have keys reserved, so it waits for no connection.
 _FIRST_READ, _READ = Route("POST /v1/read?"), Route("POST /v1/read?", is_urgent=True)
 _BLIND_COMMIT, _COMMIT = Route("POST /v1/transact?"), Route("POST /v1/transact?", is_urgent=True)
 
+# A function that has a key's turn may be slow, or may wait for one of those behind it.
+_STALL_SECONDS = 1.5
+
 
 class Runs:
-    """What the runs of one transaction share."""
+    """What the runs of one transaction share. `close` has to follow."""
 
     def __init__(self, session: Session, function: object) -> None:
         session.check_open()
@@ -47,6 +50,26 @@ class Runs:
         self.turn: str | None = None  # From the second run on, it reserves the keys of the run before.
         self._session, self._began = session, time.monotonic()
         self._count = 0
+        self._gate: Gate | None = None
+        self._has_entered = False
+
+    async def wait_for_others(self, updated: list[bytes]) -> bool:
+        """The transactions of a process that update one key commit one after the other, since all but one would fail.
+
+        Returns whether it has waited, so that its reads are out of date.
+        """
+        if self._gate or not updated:
+            return False
+        process, subjects = self._session.process(), [("update", key) for key in updated]
+        self._gate = gate = process.gate_of(next(filter(process.has_gate, subjects), min(subjects)))
+        is_taken = gate.count > 0
+        self._has_entered = await gate.enter(self._began + self._session.timeout, stall=_STALL_SECONDS)
+        return is_taken
+
+    def close(self) -> None:
+        if self._gate and self._has_entered:
+            self._gate.leave()
+        self._gate = None
 
     async def after_conflict(self) -> None:
         self._count += 1
@@ -177,6 +200,8 @@ class BaseTransaction:
         for lock in self._required:
             await self._require(lock)
         self._has_ended = True
+        if await self._runs.wait_for_others([key for key in self._writes if key in self._rows]):
+            return False
         return await self._send([one.to_json() + b"}" for one in chain(*self._writes.values())] + self._job_operations)
 
     def _check_finished(self, result: object, *, is_shared: bool) -> None:

@@ -115,22 +115,24 @@ async def let_others_join() -> None:
 class Gate:
     """Lets a number of callers in. The oldest goes first, or the newest while the oldest is short of time."""
 
-    def __init__(self, limit: int) -> None:
+    def __init__(self, limit: float) -> None:
         self.count = 0
-        self._limit = limit
+        self.limit = limit
         self._lock = threading.RLock()
         self._late_at: dict[Signal, float] = {}
+        self._moved_at = 0.0
 
-    async def enter(self, deadline: float, *, is_urgent: bool = False) -> bool:
-        """False = the deadline has passed. Otherwise `leave` has to follow."""
+    async def enter(self, deadline: float, *, is_urgent: bool = False, stall: float = math.inf) -> bool:
+        """False = the deadline has passed, or nobody has entered for `stall` seconds. After True, `leave` follows."""
         with self._lock:
-            if self.count < self._limit or is_urgent:
-                self.count += 1
+            if self.count + 1 <= self.limit or is_urgent:
+                self.count, self._moved_at = self.count + 1, time.monotonic()
                 return True
             turn = Signal()
             self._late_at[turn] = (time.monotonic() + deadline) / 2
         try:
-            await turn.wait(deadline - time.monotonic())
+            while not turn.is_set and (left := min(deadline, self._moved_at + stall) - time.monotonic()) > 0:
+                await turn.wait(left)
         except BaseException:
             if self._stop_waiting(turn):
                 self.leave()
@@ -139,13 +141,13 @@ class Gate:
 
     def leave(self) -> None:
         with self._lock:
-            if not self._late_at or self.count > self._limit:
-                self.count -= 1
-                return
-            oldest = next(iter(self._late_at))
-            turn = next(reversed(self._late_at)) if self._late_at[oldest] < time.monotonic() else oldest
-            del self._late_at[turn]
-        turn.set()
+            self.count -= 1
+            while self._late_at and self.count + 1 <= self.limit:
+                self.count, self._moved_at = self.count + 1, time.monotonic()
+                oldest = next(iter(self._late_at))
+                turn = next(reversed(self._late_at)) if self._late_at[oldest] < self._moved_at else oldest
+                del self._late_at[turn]
+                turn.set()
 
     def _stop_waiting(self, turn: Signal) -> bool:
         with self._lock:

@@ -4,7 +4,7 @@ import inspect
 import math
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 from urllib.parse import urlencode
@@ -359,23 +359,23 @@ class Client:
 
     async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
-        runs = Runs(self._session, function)
-        while True:
-            transaction = Transaction(self._session, runs)
-            references = sys.getrefcount(transaction)
-            try:
-                returned = function(transaction)
-                result: T = await returned if inspect.isawaitable(returned) else returned
-            except Exception as error:
-                if await transaction._abort(error):
-                    raise
-            else:
-                is_shared = sys.getrefcount(transaction) > references
-                if await transaction._commit(result, is_shared=is_shared):
-                    return result
-            finally:
-                transaction._has_ended = True
-            await runs.after_conflict()
+        with closing(Runs(self._session, function)) as runs:
+            while True:
+                transaction = Transaction(self._session, runs)
+                references = sys.getrefcount(transaction)
+                try:
+                    returned = function(transaction)
+                    result: T = await returned if inspect.isawaitable(returned) else returned
+                except Exception as error:
+                    if await transaction._abort(error):
+                        raise
+                else:
+                    is_shared = sys.getrefcount(transaction) > references
+                    if await transaction._commit(result, is_shared=is_shared):
+                        return result
+                finally:
+                    transaction._has_ended = True
+                await runs.after_conflict()
 
     @asynccontextmanager
     async def lock(
