@@ -84,7 +84,7 @@ internal static class IndependentCalls
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
         {
-            return new Call("other", _ => throw failure);
+            return new Call("other", _ => ValueTask.FromException<(Action<Utf8JsonWriter>, long)>(failure));
         }
     }
 
