@@ -1,13 +1,16 @@
 """Concurrent calls, which share requests, and equal watches, which share a stream."""
 
 import asyncio
+import itertools
 import json
 import secrets
 import socket
+import sys
 import threading
 import unittest
+import warnings
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import aclosing
+from contextlib import aclosing, nullcontext, suppress
 from unittest import mock
 
 from proxy import Proxy
@@ -127,15 +130,15 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
 
         def send_and_interrupt(*arguments):
             count = send(*arguments)
-            if interrupts and threading.current_thread() is threading.main_thread():
+            if interrupts:
                 raise interrupts.pop()
             return count
 
-        def put_when_gathering():
+        def add_when_gathering():
             wait_until(lambda: process.gathering)
             return kv.add(self.key)
 
-        with kvstore.Client(SEEDS, timeout=PATIENCE) as kv, ThreadPoolExecutor(1) as pool:
+        with kvstore.Client(SEEDS, timeout=PATIENCE) as kv, ThreadPoolExecutor(2) as pool:
             kv.get(self.key)
             process = kv._session.process()
             for store in list(process._idle):
@@ -143,16 +146,41 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             self.enterContext(mock.patch("socket.socket.send", send_and_interrupt))
             self.enterContext(mock.patch("kvstore._exchange._CALLS_MAX", 2))
             with mock.patch.object(process.requests, "count", 100), mock.patch("kvstore._exchange._LINGER_SECONDS", 1):
-                other = pool.submit(put_when_gathering)
-                interrupts.append(KeyboardInterrupt())
+                other = pool.submit(add_when_gathering)
+                interrupts.append(KeyboardInterrupt())  # Under gevent, it reaches whichever greenlet runs.
                 with mock.patch("kvstore._http.Connection.begin", autospec=True, side_effect=Connection.begin) as begin:
-                    with self.assertRaises(KeyboardInterrupt):
-                        kv.get(self.key)
+                    self.assertIsInstance(pool.submit(kv.get, self.key).exception(PATIENCE), KeyboardInterrupt)
                     self.assertEqual(-1, begin.call_args_list[0].args[0]._socket.fileno())
                 process.requests.count = 0
                 for exchange in list(process.gathering.values()):
                     exchange._gathered.set()
                 self.assertEqual(1, other.result(PATIENCE))
+
+    def test_an_interrupt_of_the_main_thread_at_any_line_leaves_nothing_that_others_wait_for(self):
+        def interrupt(frame, event, _):
+            nonlocal lines_left
+            if event == "line" and "kvstore" in frame.f_globals["__name__"] and (lines_left := lines_left - 1) == 0:
+                raise KeyboardInterrupt
+            return interrupt
+
+        with kvstore.Client(SEEDS, timeout=PATIENCE) as kv, warnings.catch_warnings():
+            warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+            kv.get(self.key)
+            process = kv._session.process()
+            # An interrupt by a trace function, unlike a signal's, can also come between a block and its `__exit__`.
+            process.lock = process.requests._lock = nullcontext()
+            for line in itertools.count(1):
+                lines_left = line
+                sys.settrace(interrupt)
+                try:
+                    with suppress(KeyboardInterrupt):
+                        kv.get(self.key)
+                        break
+                finally:
+                    sys.settrace(None)
+                wait_until(lambda: process.requests.count == 0)
+                self.assertEqual({}, process.gathering, f"after line {line}")
+            self.assertGreater(line, 100)
 
     def test_an_interrupted_watch_takes_no_batch_from_the_others(self):
         with kvstore.Client(SEEDS, timeout=PATIENCE) as kv:

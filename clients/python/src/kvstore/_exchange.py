@@ -1,6 +1,7 @@
 """One request, with the copies that its silence causes. It may carry the calls of many callers.
 
 No thread or task belongs to it. One of its callers drives it until that one's own call has ended, and then the next.
+A caller that can be interrupted at any step holds nothing that others wait for: it neither shares nor counts a request.
 """
 
 import asyncio
@@ -14,7 +15,7 @@ from ._failure import Failure
 from ._http import Connection, ForeignResponseError, Message, wait_for
 from ._process import Process, check_not_forked
 from ._seeds import Cluster, Store
-from ._waiting import Signal, let_others_join
+from ._waiting import Signal, is_interruptible, let_others_join
 
 SILENCE_SECONDS = 2.5
 
@@ -124,7 +125,7 @@ class Exchange:
                 self._leave(call)
 
     def _abandon(self) -> None:
-        """A signal's handler can raise between any two steps. So nobody knows what was sent and read."""
+        """After an interrupt, nobody knows what was sent and read."""
         while self._attempts:
             self._attempts.pop().connection.close()
         self._fail(list(self._open), Failure("in_doubt", "another caller was interrupted"), self._last_store)
@@ -133,6 +134,7 @@ class Exchange:
         with self._process.lock:
             if call in self._open:
                 call.is_in_doubt |= call.is_write and self._has_begun
+                call.reasons.setdefault("this client", "no response in time")
                 self._end(call, Failure("unavailable", "no response in time"), None)
             if self._driver is not call:
                 return
@@ -158,10 +160,11 @@ class Exchange:
         if self._subject is not None:
             count = min(requests.count, 1) if self._route.is_urgent else requests.count
             await (self._gathered.wait(count * _LINGER_SECONDS) if count else let_others_join())
-        if not self._route.is_lasting:
+        is_exempt = self._route.is_lasting or is_interruptible()
+        if not is_exempt:
             self._is_counted = await requests.enter(self._next_deadline(), is_urgent=self._route.is_urgent)
         self._end_overdue(Failure("unavailable", _OVERLOADED))
-        if self._is_counted or self._route.is_lasting:
+        if self._is_counted or is_exempt:
             with self._process.lock:
                 self._stop_gathering()
                 self._has_begun, self._began = True, time.monotonic()

@@ -11,7 +11,7 @@ from ._http import Message
 from ._process import Process, check_not_forked
 from ._seeds import Cluster, OpenSite
 from ._sites import WAITING_SECONDS, Sites
-from ._waiting import Signal, back_off, is_blocking
+from ._waiting import Signal, back_off, is_blocking, is_interruptible
 
 BATCH = Route("POST /v1/batch?", is_shared=True)
 RENEW = Route("POST /v1/renew?", is_shared=True, is_urgent=True)
@@ -105,7 +105,7 @@ class Session:
             return has_moved or (self.closed.is_set and not one.outlives_client)
 
         call.outcome = call.woken = None
-        if not call.route.is_shared:
+        if not call.route.is_shared or is_interruptible():
             return Exchange(process, cluster, token, call, is_over)
         # A caller on a blocked event loop could not drive the request for others.
         subject = (call.route, cluster, token, None if is_blocking.get() else asyncio.get_running_loop())

@@ -154,6 +154,11 @@ class Gate:
             return self._late_at.pop(turn, None) is None
 
 
+def is_interruptible() -> bool:
+    """On the main thread, a signal's handler can raise between any two steps. An event loop defers that."""
+    return is_blocking.get() and threading.current_thread() is threading.main_thread()
+
+
 def run_blocking(coroutine: Coroutine[object, None, T]) -> T:
     """Runs a coroutine of this package to its end on the calling thread."""
     previous = is_blocking.set(True)
