@@ -92,6 +92,7 @@ public sealed class ExportTests : IDisposable
         System.IO.File.Delete(File);
         int rows = 0;
         int stopAt = 0;
+        int stopCount = 0;
         _ctl.Data.BeforeRow = _ =>
         {
             if (Interlocked.Increment(ref rows) == stopAt)
@@ -103,10 +104,11 @@ public sealed class ExportTests : IDisposable
         do
         {
             rows = 0;
-            stopAt = 1_500 + random.Next(3_000);
-            result = await _ctl.RunAsync("export", File, "--resume");
+            stopAt = 1_500 + random.Next(stopCount == 0 ? 1_000 : 3_000);
+            result = await _ctl.RunAsync("export", File, "--resume", "--no-snapshot");
             if (result.ExitCode != 0)
             {
+                stopCount++;
                 result.FailedWith(1, "gone");
                 using FileStream file = System.IO.File.OpenWrite(File);
                 file.SetLength(Math.Max(0, file.Length - random.Next(200)));
@@ -115,6 +117,7 @@ public sealed class ExportTests : IDisposable
         while (result.ExitCode != 0);
 
         byte[] actual = await System.IO.File.ReadAllBytesAsync(File, TestContext.Current.CancellationToken);
+        Assert.NotEqual(0, stopCount);
         Assert.True(expected.AsSpan().SequenceEqual(actual), $"seed {seed}: the file differs");
     }
 
