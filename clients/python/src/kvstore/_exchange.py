@@ -204,10 +204,14 @@ class Exchange:
         for call in list(self._open):
             if call.deadline <= now or self._is_over(call):
                 sent = [one for one in self._attempts if call in one.pending]
-                call.is_in_doubt |= call.is_write and any(one.connection.has_sent for one in sent)
+                # A request that other calls keep open may yet be sent.
+                call.is_in_doubt |= call.is_write and bool(sent) and self._may_arrive(sent)
                 for name in [one.store.seed for one in sent] or ["this client"]:
                     call.reasons.setdefault(name, failure.reason)
                 self._end(call, failure, sent[0].store if sent else None)
+
+    def _may_arrive(self, attempts: list[_Attempt]) -> bool:
+        return len(self._open) > 1 or any(one.connection.has_sent for one in attempts)
 
     def _start(self, store: Store) -> None:
         check_not_forked(self._process.pid, "call")
