@@ -3,6 +3,7 @@
 #
 #   ./test.sh            the quick tier: unit tests, a few seeds, and one test on real processes for each feature
 #   ./test.sh --sweeps   many seeds and parameters, which .ci/run adds
+#   ./test.sh --clients  lints and tests the libraries for TypeScript, Java and Go, which .ci/run adds; on Linux
 #   ./test.sh --long     the slow tests on real processes, and the random tests with a new seed; on Linux
 #
 # Each tier takes one of these:
@@ -19,13 +20,15 @@ source "$(dirname "${BASH_SOURCE[0]}")/eng/environment.sh"
 
 runner=tests/Kv.Runner/bin/Release/net10.0/Kv.Runner
 is_long=false
+is_clients=false
 for argument in "$@"; do
   case "$argument" in
     --long) is_long=true ;;
+    --clients) is_clients=true ;;
     -h | --help) exec sed -n '2,/^$/s/^# \{0,1\}//p' test.sh ;;
   esac
 done
-[ "$is_long" = false ] || [ "$(uname -s)" = Linux ] || stop "the long tier needs Linux"
+[[ $is_long$is_clients != *true* ]] || [ "$(uname -s)" = Linux ] || stop "this tier needs Linux"
 
 # Stores run in sessions of their own, so no signal to this script reaches them. They inherit this mark.
 export KV_TEST_RUN=$$-$RANDOM$RANDOM
@@ -40,6 +43,7 @@ trap kill_own_processes EXIT
 [ "$is_long" = false ] || export SharedCompilationId=kvstore-$$
 
 eng/setup.sh
+[ "$is_clients" = false ] || eng/clients.sh --lint
 say "building"
 target=KvStore.sln
 if [ "$#" -gt 0 ]; then
@@ -59,6 +63,7 @@ fi
 # Release: what is tested is what ships, and invariants stay on in it.
 build_release "$target"
 if [ "$is_long" = true ]; then
+  eng/clients.sh
   eng/release.sh "$(last_release)"
   say "waiting for the native kvserver and kvctl"
   wait "$publishing"

@@ -8,6 +8,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
 [[ $# == 1 && $1 =~ ^[a-z0-9.-]+(/[A-Za-z0-9._~-]+)+$ ]] || stop "give the module's path, such as github.com/OWNER/kvstore"
 old=$(sed -n 's|^option go_package = "\(.*\)/kvv1";$|\1|p' src/Kv.Protocol/proto/kv/v1/kv.proto)
-git grep -lzF "$old" -- '*.proto' '*.md' | xargs -0 sed -i "s|${old//./\\.}|$1|g"
+git grep -lzF "$old" -- '*.proto' '*.md' '*.go' '*go.mod' | xargs -0 sed -i "s|${old//./\\.}|$1|g"
 
 # The generated messages contain the options of their files.

@@ -7,6 +7,7 @@
 #   eng/setup.sh --run-only  only what ./run.sh needs
 #   eng/setup.sh --native    only what eng/publish.sh needs to make a native program; a platform may follow
 #   eng/setup.sh --long      only what the long test tier needs besides
+#   eng/setup.sh --clients   only what eng/clients.sh needs besides
 #   eng/setup.sh --emulated  only what eng/platforms.sh needs besides
 #   eng/setup.sh --lint      only what eng/lint.sh needs besides
 set -euo pipefail
@@ -20,9 +21,10 @@ case "${1:-}" in
   --run-only) purpose=run ;;
   --native) purpose=native ;;
   --long) purpose=long ;;
+  --clients) purpose=clients ;;
   --emulated) purpose=emulated ;;
   --lint) purpose=lint ;;
-  *) stop "unknown argument '$1'; use no argument, --run-only, --native, --long, --emulated or --lint" ;;
+  *) stop "unknown argument '$1'; use no argument, --run-only, --native, --long, --clients, --emulated or --lint" ;;
 esac
 
 check_sdk() {
@@ -66,8 +68,15 @@ missing_packages() {
     [ -e /usr/aarch64-linux-gnu/lib/crt1.o ] || echo libc6-dev-arm64-cross
     [ -d /usr/lib/gcc-cross/aarch64-linux-gnu ] || echo "libgcc-$(gcc -dumpversion)-dev-arm64-cross"
   fi
-  if [ "$purpose" = long ] || [ "$purpose" = lint ]; then
+  if [ "$purpose" = long ] || [ "$purpose" = lint ] || [ "$purpose" = clients ]; then
     command -v npm >/dev/null 2>&1 || echo npm
+  fi
+  if [ "$purpose" = clients ]; then
+    # Maven works offline, on Debian's repository.
+    for package in maven default-jdk-headless libmaven-{compiler,resources,jar,install}-plugin-java libsurefire-java \
+      libjackson2-databind-java junit5 checkstyle gcc libc6-dev; do
+      [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || echo "$package"
+    done
   fi
   if [ "$purpose" = long ]; then
     command -v chromium >/dev/null 2>&1 || echo chromium
@@ -199,6 +208,12 @@ case "$purpose" in
     install_programs kubernetes etcd kubernetes-server kubernetes-client
     install_programs python 'python>=3.14' aiohttp gevent gunicorn
     install_foreign windows win-64 dotnet-runtime=10 dotnet-aspnetcore=10
+    ;;
+  clients)
+    install_node_modules tests/browser artifacts/browser
+    install_programs go go=1.23 go-nocgo
+    install_programs staticcheck staticcheck
+    install_programs java google-java-format=1.35
     ;;
   emulated) install_foreign arm64 linux-aarch64 openssl=3 ;;
   lint)

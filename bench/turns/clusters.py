@@ -141,6 +141,11 @@ class Cluster:
         self._start_store(new_address(), new_address(), "--join", self._peers[0])
 
     def _load_command(self) -> list[str]:
+        if library := self._environment.get("BENCH_LIBRARY"):
+            program = ROOT / "artifacts/clients/bench" / ("etcd-" * (self.target == "etcd") + library)
+            if not program.exists():
+                raise BenchError(f"there is no load {program.name}: run eng/clients.sh --bench")
+            return [str(program), self.seeds, str(self.shape.keys), str(self.shape.value_bytes)]
         if self.shape.via in PYTHON_CLIENTS:
             command = ["env", f"PYTHONPATH={self._checkout / 'clients/python/src'}", sys.executable]
             command += [str(ROOT / "bench/turns/python_load.py"), self.shape.via, self.seeds]

@@ -9,7 +9,8 @@ internal abstract class TierAttribute(string tier) : Attribute, ITraitAttribute
 
     public static bool IsSlow(IReadOnlyDictionary<string, IReadOnlyCollection<string>> traits) =>
         traits.TryGetValue(Trait, out IReadOnlyCollection<string>? tiers)
-        && tiers.Any(static tier => tier is SweepAttribute.Name or LongAttribute.Name or SoakAttribute.Name);
+        && tiers.Any(static tier =>
+            tier is SweepAttribute.Name or LongAttribute.Name or SoakAttribute.Name or ClientsAttribute.Name);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Trait, tier)];
 }
@@ -32,6 +33,13 @@ internal sealed class SweepAttribute : Attribute
 internal sealed class LongAttribute() : TierAttribute(Name)
 {
     public const string Name = "Long";
+}
+
+/// <summary>A test that needs the tool chain of another language. It runs in <c>./test.sh --clients</c>.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class ClientsAttribute() : TierAttribute(Name)
+{
+    public const string Name = "Clients";
 }
 
 /// <summary>

@@ -17,6 +17,7 @@ try
 catch (UsageException error)
 {
     Console.Error.WriteLine($"test: {error.Message}");
-    Console.Error.WriteLine("the arguments are [--sweeps | --long] [--resume | --failed | PROJECT... AREA...]");
+    Console.Error.WriteLine(
+        "the arguments are [--sweeps | --clients | --long] [--resume | --failed | PROJECT... AREA...]");
     return 1;
 }

@@ -27,8 +27,8 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
         {
             switch (argument)
             {
-                case "--sweeps" or "--long" when tier == Tier.Quick:
-                    tier = argument == "--long" ? Tier.Long : Tier.Sweeps;
+                case "--sweeps" or "--clients" or "--long" when tier == Tier.Quick:
+                    tier = Tier.All.Single(one => one.Name == argument[2..]);
                     break;
                 case "--resume" or "--failed" when mode == RunMode.New:
                     mode = argument == "--resume" ? RunMode.Resume : RunMode.Failed;

@@ -8,12 +8,15 @@ namespace Kv.Tidy.Tests;
 public sealed class Repository
 {
     private static readonly string[] SkippedFolders =
-        [".git", ".vs", ".vscode", ".idea", "bin", "obj", "artifacts", "data", "playground", "TestResults"];
+    [
+        ".git", ".vs", ".vscode", ".idea", "bin", "obj", "artifacts", "data", "playground", "TestResults",
+        "node_modules", "dist", "target",
+    ];
 
     private static readonly string[] TextEndings =
     [
         ".cs", ".csproj", ".props", ".targets", ".proto", ".sh", ".md", ".json", ".txt", ".py", ".yml", ".yaml",
-        ".editorconfig", ".gitignore", ".slnf", ".html", ".js", ".css",
+        ".editorconfig", ".gitignore", ".slnf", ".html", ".js", ".css", ".ts", ".java", ".go",
     ];
 
     private static readonly Lazy<Repository> Loaded = new(() => new Repository(FindRoot()));

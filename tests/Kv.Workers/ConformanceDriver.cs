@@ -47,6 +47,7 @@ public sealed class ConformanceDriver(KvClient kv, TextWriter output)
                 KvInvalidRequestException or ArgumentException => "invalid",
                 KvValueException => "wrong_value",
                 KvLockLostException => "lock_lost",
+                KvAccessDeniedException => "denied",
                 KvException => "unavailable",
                 _ => "crashed",
             }, error.Message);
@@ -71,6 +72,11 @@ public sealed class ConformanceDriver(KvClient kv, TextWriter output)
         ("scan", [var prefix]) => await KeysAsync(kv.ScanPrefixAsync(prefix)),
         ("list", [var prefix]) =>
             await KeysAsync(kv.ScanAsync(new ScanOptions { Prefix = prefix, Delimiter = "/" })),
+        ("page", [var prefix, var token]) => await PageAsync(prefix, token),
+        ("catch_up", [var prefix, var cursor]) => await CatchUpAsync(prefix, cursor),
+        ("pack", _) => Convert.ToHexStringLower(
+            KvTuple.Pack([.. KvTuple.Unpack(KvTuple.Pack([.. words.Select(ToValue)]))])),
+        ("steps", _) => await kv.TransactAsync(tx => StepsAsync(tx, words)),
         ("view", [var prefix]) => await ViewAsync(prefix),
         ("delete_range", [var prefix]) => await DoneAsync(kv.DeleteRangeAsync(KvRange.Prefix(prefix)).AsTask()),
         ("batch", _) =>
@@ -116,6 +122,74 @@ public sealed class ConformanceDriver(KvClient kv, TextWriter output)
         }
 
         return isFree;
+    }
+
+    private static object? ToValue(string word) => word.Split(':') switch
+    {
+        ["bytes", var hex] => Convert.FromHexString(hex),
+        ["text", var hex] => System.Text.Encoding.UTF8.GetString(Convert.FromHexString(hex)),
+        ["double", var hex] => BitConverter.UInt64BitsToDouble(Convert.ToUInt64(hex, 16)),
+        ["integer", ['-', ..] and var digits] => Number(digits),
+        ["integer", var digits] => ulong.Parse(digits, CultureInfo.InvariantCulture),
+        ["bool", var text] => bool.Parse(text),
+        ["guid", var text] => Guid.Parse(text),
+        _ => null,
+    };
+
+    private static async Task<string> StepsAsync(KvTransaction tx, string[] steps)
+    {
+        List<string> seen = [];
+        foreach (string step in steps)
+        {
+            switch (step.Split(':'))
+            {
+                case ["get", var key]:
+                    seen.Add(await tx.GetTextAsync(key) ?? "none");
+                    break;
+                case [("first" or "last") and var end, var prefix, var count]:
+                    seen.AddRange(
+                        (await tx.ScanAsync(KvRange.Prefix(prefix), limit: (int)Number(count), reverse: end == "last"))
+                        .Select(static row => $"{row.KeyText}:{row.ValueText}"));
+                    break;
+                case ["put", var key, var value]:
+                    tx.Put(key, value);
+                    break;
+                case ["add", var key, var by]:
+                    tx.Add(key, Number(by));
+                    break;
+                case ["append", var key, var more]:
+                    tx.Append(key, more);
+                    break;
+                case ["delete", var key]:
+                    tx.Delete(key);
+                    break;
+            }
+        }
+
+        return string.Join(' ', seen);
+    }
+
+    private async Task<string> PageAsync(string prefix, string token)
+    {
+        KvPage page =
+            await kv.ScanPageAsync(new ScanOptions { Prefix = prefix, Limit = 2 }, token == "" ? null : token);
+        return string.Join(' ', [page.ContinuationToken ?? "none", .. page.Rows.Select(static row => row.KeyText)]);
+    }
+
+    private async Task<string?> CatchUpAsync(string prefix, string cursor)
+    {
+        List<string> keys = [];
+        var options = new KvWatchOptions { From = cursor == "" ? null : KvCursor.Parse(cursor) };
+        await foreach (KvChanges changes in kv.WatchAsync(KvRange.Prefix(prefix), options))
+        {
+            keys.AddRange(changes.Where(static one => one.Kind == KvChangeKind.Put).Select(static one => one.KeyText));
+            if (changes.IsCurrent && keys.Count > 0)
+            {
+                return string.Join(' ', [$"{changes.Cursor}", .. keys]);
+            }
+        }
+
+        return null;
     }
 
     private async Task<string> ViewAsync(string prefix)

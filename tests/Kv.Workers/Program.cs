@@ -13,6 +13,13 @@ int[] numbers = [.. args.Skip(2).Select(text => int.Parse(text, CultureInfo.Inva
 await using var kv = new KvClient(new KvClientOptions
 {
     Seeds = args[1].Split(','),
+    TokenFile = Environment.GetEnvironmentVariable("KVCTL_TOKEN_FILE"),
+    Tls = Environment.GetEnvironmentVariable("KVCTL_CA") is not { } ca ? null : new()
+    {
+        CaFile = ca,
+        CertificateFile = Environment.GetEnvironmentVariable("KVCTL_CERT"),
+        KeyFile = Environment.GetEnvironmentVariable("KVCTL_KEY"),
+    },
     Clock = new ShiftedClock(TimeSpan.FromSeconds(numbers.FirstOrDefault())),
 });
 if (args[0] == "driver")

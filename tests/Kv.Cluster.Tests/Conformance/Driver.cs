@@ -38,11 +38,26 @@ internal sealed class Driver : IDisposable
     /// <summary>The keys and values that its watches have seen, and the ids and attempts of its jobs.</summary>
     public ConcurrentQueue<(string Name, string Value)> Events { get; } = new();
 
+    /// <summary>The libraries that need a tool chain of their own.</summary>
+    public static string[] Libraries => ["typescript", "java", "go"];
+
+    public static string[] Clients => ["dotnet", "python", .. Libraries];
+
+    private static string JavaClassPath => string.Join(
+        ':',
+        [
+            Built("clients/java/target/classes"), Built("clients/java/target/test-classes"),
+            .. ((string[])["core", "databind", "annotations"]).Select(name => $"/usr/share/java/jackson-{name}.jar"),
+        ]);
+
     /// <summary>A new language needs only its line here.</summary>
     public static string[] CommandOf(string client) => client switch
     {
         "dotnet" => [Path.ChangeExtension(typeof(ConformanceDriver).Assembly.Location, null), "driver"],
         "python" => PythonWith($"{Programs.RepositoryRoot}/clients/python/src"),
+        "typescript" => ["node", Built("clients/typescript/dist/test/driver.js")],
+        "java" => ["java", "-XX:TieredStopAtLevel=1", "-cp", JavaClassPath, "com.example.kvstore.Driver"],
+        "go" => [Built("artifacts/clients/go-driver")],
         _ => throw new ArgumentException($"there is no driver for {client}"),
     };
 
@@ -81,6 +96,12 @@ internal sealed class Driver : IDisposable
     {
         _process.Kill();
         _process.Dispose();
+    }
+
+    private static string Built(string path)
+    {
+        OptionalTool.Require(Path.Exists($"{Programs.RepositoryRoot}/{path}"), $"eng/clients.sh has not built {path}");
+        return $"{Programs.RepositoryRoot}/{path}";
     }
 
     private void OnLine(string? line)

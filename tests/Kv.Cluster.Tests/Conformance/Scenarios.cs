@@ -25,6 +25,7 @@ internal sealed class Scenarios(string[] command)
     {
         "operations" => OperationsAsync(),
         "transactions" => TransactionsAsync(),
+        "credentials" => new CredentialsScenario(command).RunAsync(),
         "lost responses" => LostResponsesAsync(),
         "broken watch" => BrokenWatchAsync(),
         "kills" => KillsAsync(),
@@ -55,6 +56,10 @@ internal sealed class Scenarios(string[] command)
             delete_if k 20 = True; sequence k 5 = 0; sequence k 1 = 5; increment 0/n é/n = 1; get é/n = 1
             batch d/a d/b/1 d/b/2 é = none; scan d/ = d/a d/b/1 d/b/2; list d/ = d/a d/b/; view d/b/ = d/b/1 d/b/2
             delete_range d/b/ = none; scan d/ = d/a; book r/ ann = True; book r/ bob = False
+            batch o/1 o/2 o/3 o/4 = none; steps put:o/0:a delete:o/1 delete:o/2 first:o/:2 = o/0:a o/3:
+            steps add:o/5:2 append:o/5:0 add:o/5:-1 get:o/5 append:o/0:b get:o/0 = 19 ab
+            steps delete:o/4 last:o/:2 = o/5:19 o/3:
+            steps delete:o/0 get:o/0 append:o/0:c get:o/0 = none c; multi_get o/0 o/1 o/5 = c none 19
             """;
         foreach (string[] step in Script.Split([';', '\n'], StringSplitOptions.TrimEntries).Select(s => s.Split(" = ")))
         {

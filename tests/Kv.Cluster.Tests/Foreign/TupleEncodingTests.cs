@@ -24,7 +24,7 @@ public sealed class TupleEncodingTests
         const bytes = (text) => Buffer.from(text, "hex");
         const read = { null: () => null, bytes, text: (t) => bytes(t).toString(), integer: BigInt,
           double: (t) => ({ type: "double", value: bytes(t).readDoubleBE() }), bool: (t) => t === "True",
-          guid: (t) => ({ type: "uuid", value: bytes(t) }) };
+          guid: (t) => ({ type: "uuid", value: bytes(t.replaceAll("-", "")) }) };
         for (const row of JSON.parse(require("fs").readFileSync(process.argv[1]))) {
           console.log(require("fdb-tuple").pack(row.map(([kind, text]) => read[kind](text))).toString("hex"));
         }
@@ -63,7 +63,7 @@ public sealed class TupleEncodingTests
         return CheckAsync("node", "-e", JavaScript);
     }
 
-    private static object?[][] Draw(DeterministicRandom random) =>
+    internal static object?[][] Draw(DeterministicRandom random) =>
         [.. Enumerable.Range(0, 10_000).Select(_ => Some(random, () => DrawValue(random)))];
 
     private static T[] Some<T>(DeterministicRandom random, Func<T> draw) =>
@@ -81,14 +81,14 @@ public sealed class TupleEncodingTests
         _ => Edges[random.Next(Edges.Length)],
     };
 
-    private static string[] Describe(object? value) => value switch
+    internal static string[] Describe(object? value) => value switch
     {
         null => ["null", ""],
         byte[] bytes => ["bytes", Convert.ToHexString(bytes)],
         string text => ["text", Convert.ToHexString(Encoding.UTF8.GetBytes(text))],
         double number => ["double", $"{BitConverter.DoubleToUInt64Bits(number):x16}"],
         bool flag => ["bool", $"{flag}"],
-        Guid id => ["guid", $"{id:N}"],
+        Guid id => ["guid", $"{id}"],
         _ => ["integer", FormattableString.Invariant($"{value}")],
     };
 

@@ -10,7 +10,10 @@ public static partial class WordRule
     private static readonly Regex Unfinished = new($@"\b({"TO" + "DO"}|{"FIX" + "ME"}|{"HA" + "CK"}|{"X" + "XX"})\b");
 
     private static readonly string[] CodeEndings =
-        [".cs", ".sh", ".proto", ".py", ".csproj", ".props", ".targets", ".json", ".js", ".css", ".html"];
+    [
+        ".cs", ".sh", ".proto", ".py", ".csproj", ".props", ".targets", ".json", ".js", ".css", ".html", ".ts", ".java",
+        ".go",
+    ];
 
     public static bool IsCode(SourceFile file) =>
         CodeEndings.Any(ending => file.Path.EndsWith(ending, StringComparison.Ordinal));

@@ -2,9 +2,14 @@
 
 import asyncio
 import json
+import os
+import struct
 import sys
+import uuid
+from pathlib import Path
 
 import kvstore.aio
+from kvstore import tuples
 from kvstore.queues import AsyncQueue, WorkerOptions
 
 KINDS = {
@@ -12,10 +17,24 @@ KINDS = {
     kvstore.InvalidRequestError: "invalid",
     kvstore.WrongValueError: "wrong_value",
     kvstore.LockLostError: "lock_lost",
+    kvstore.AccessDeniedError: "denied",
     kvstore.KvError: "unavailable",
 }
 
-kv = kvstore.aio.Client(sys.argv[1])
+VALUES = {
+    "null": lambda _: None,
+    "bytes": bytes.fromhex,
+    "text": lambda text: bytes.fromhex(text).decode(),
+    "integer": int,
+    "double": lambda text: struct.unpack(">d", bytes.fromhex(text))[0],
+    "bool": lambda text: text == "True",
+    "guid": uuid.UUID,
+}
+
+*files, token_file = (os.environ.get(f"KVCTL_{name}") for name in ("CA", "CERT", "KEY", "TOKEN_FILE"))
+kv = kvstore.aio.Client(
+    sys.argv[1], tls=files[0] and kvstore.Tls(*files), token=token_file and Path(token_file).read_text
+)
 locks = {}
 
 
@@ -41,6 +60,37 @@ async def view(prefix):
     async with kv.view(prefix) as opened:
         await kv.put(prefix + "later", "")
         return await keys_of(opened.scan())
+
+
+async def page(prefix, token):
+    found = await kv.scan_page(prefix, limit=2, token=token or None)
+    return [found.token, *(row.key for row in found.rows)]
+
+
+async def catch_up(prefix, cursor):
+    keys = []
+    async for changes in kv.watch(prefix, cursor=cursor or None):
+        keys += [change.key for change in changes.changes if change.kind == "put"]
+        if changes.is_current and keys:
+            return [changes.cursor, *keys]
+    return None
+
+
+async def pack(*words):
+    values = [VALUES[kind](text) for kind, text in (word.split(":") for word in words)]
+    return tuples.pack(*tuples.unpack(tuples.pack(*values))).hex()
+
+
+async def steps(tx, *words):
+    seen = []
+    for op, key, *more in (word.split(":") for word in words):
+        if op == "get":
+            seen.append(await tx.get(key))
+        elif op in ("first", "last"):
+            seen += [row.key + b":" + row.value for row in await tx.scan(key, limit=int(*more), reverse=op == "last")]
+        else:
+            getattr(tx, op)(key, *(map(int, more) if op == "add" else more))
+    return seen
 
 
 async def batch(*keys):
@@ -114,8 +164,8 @@ OPS = {
     "delete_range": kv.delete_range,
     "enqueue": lambda queue, payload: AsyncQueue(kv, queue).enqueue(payload),
     "work": lambda queue, ttl: AsyncQueue(kv, queue).run_worker(handle, WorkerOptions(claim_ttl=int(ttl))),
-    **{one.__name__: transaction(one) for one in (increment, book, fenced_put)},
-    **{one.__name__: one for one in (sequence, view, batch, lock, is_held, unlock, watch)},
+    **{one.__name__: transaction(one) for one in (increment, book, fenced_put, steps)},
+    **{one.__name__: one for one in (sequence, view, batch, lock, is_held, unlock, watch, page, catch_up, pack)},
 }
 
 

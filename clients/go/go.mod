@@ -1,0 +1,3 @@
+module example.com/kvstore/clients/go
+
+go 1.23

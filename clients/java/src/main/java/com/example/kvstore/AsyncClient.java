@@ -1,0 +1,214 @@
+package com.example.kvstore;
+
+import static com.example.kvstore.KvException.ensure;
+
+import com.example.kvstore.KvException.Kind;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/**
+ * The calls of {@link KvClient} that need no thread while they wait. Cancelling a future does not
+ * stop its call. The futures complete on a pool, so their callbacks may block.
+ */
+public final class AsyncClient {
+  private final KvClient client;
+  private final Session session;
+  private final Executor executor;
+  private final Long maxStalenessMs;
+
+  AsyncClient(KvClient client, Executor executor, Long maxStalenessMs) {
+    this.client = client;
+    this.session = client.session;
+    this.executor = executor;
+    this.maxStalenessMs = maxStalenessMs;
+  }
+
+  public CompletableFuture<Optional<Entry>> get(Bytes key) {
+    return call(
+        new Call(Call.BATCH, withStaleness(Json.operation("get", key))),
+        result -> Entry.of(key, result.get("row")));
+  }
+
+  /** It does not transfer the value. */
+  public CompletableFuture<Boolean> exists(Bytes key) {
+    return call(
+        new Call(Call.BATCH, withStaleness(Json.operation("get", key).put("exists_only", true))),
+        result -> result.hasNonNull("row"));
+  }
+
+  /**
+   * Returns the rows in the order of the keys. Use a transaction to read them at one point in time.
+   */
+  public CompletableFuture<List<Optional<Entry>>> multiGet(List<Bytes> keys) {
+    return multiGet(List.copyOf(keys), new ArrayList<>());
+  }
+
+  /** Returns the key's new revision. */
+  public CompletableFuture<Long> put(Bytes key, Bytes value, Ttl ttl) {
+    return call(
+        Call.write(Call.BATCH, Json.put(key, value, ttl)),
+        result -> result.get("revision").asLong());
+  }
+
+  /** False = the key is not as expected, and nothing was written. */
+  public CompletableFuture<Boolean> compareAndPut(
+      Bytes key, Expected expected, Bytes value, Ttl ttl) {
+    return writeIf(Json.put(key, value, ttl), expected);
+  }
+
+  /** Returns the previous value. */
+  public CompletableFuture<Optional<Bytes>> getAndPut(Bytes key, Bytes value) {
+    return call(
+        Call.write(Call.BATCH, Json.operation("get_and_put", key, value)),
+        result ->
+            result.path("previous").isNull()
+                ? Optional.empty()
+                : Optional.of(Json.bytesIn(kept(result.path("previous"), "value"), "value")));
+  }
+
+  public CompletableFuture<Void> delete(Bytes key) {
+    return call(Call.write(Call.BATCH, Json.operation("delete", key)), result -> null);
+  }
+
+  public CompletableFuture<Boolean> compareAndDelete(Bytes key, Expected expected) {
+    return writeIf(Json.operation("delete", key), expected);
+  }
+
+  /**
+   * Deletes region by region, and is not retried once it is in doubt. It rejects an empty prefix or
+   * bound.
+   */
+  public CompletableFuture<Void> deleteRange(Range range) {
+    ensure(
+        !range.hasEmptyBound,
+        "a prefix or bound of a range delete is empty: use Range.startingAt, before or all");
+    String bounds =
+        (range.start.length() == 0 ? "" : Json.form("start", range.start))
+            + (range.end.length() == 0 ? "" : Json.form("end", range.end));
+    var call =
+        new Call(
+            "/v1/range?" + (bounds.isEmpty() ? "all=true" : bounds.substring(1)) + "&",
+            new byte[0]);
+    call.method = "DELETE";
+    call.isWrite = true;
+    return call(call, result -> null);
+  }
+
+  /** Restarts the key's TTL if it is as expected. */
+  public CompletableFuture<Boolean> touch(Bytes key, Expected expected, Duration ttl) {
+    return writeIf(Json.operation("touch", key).put("ttl_ms", ttl.toMillis()), expected);
+  }
+
+  /**
+   * Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the
+   * TTL.
+   */
+  public CompletableFuture<Long> add(Bytes key, long by, Ttl ttl) {
+    return count(Json.operation("add", key).put("by", by).put("ttl_ms", ttl.ms));
+  }
+
+  /** Returns the value's new length. The key keeps its TTL. */
+  public CompletableFuture<Long> append(Bytes key, Bytes more) {
+    return count(Json.operation("append", key, more));
+  }
+
+  /**
+   * Allocates numbers of the key's sequence, which starts at 0, and returns the first. A count of 0
+   * only reads it.
+   */
+  public CompletableFuture<Long> nextSequence(Bytes key, long count) {
+    return count(Json.operation("sequence", key).put("count", count));
+  }
+
+  /** Sets the sequence's next number, and returns the previous one. Numbers may repeat. */
+  public CompletableFuture<Long> resetSequence(Bytes key, long to) {
+    return count(Json.operation("reset_sequence", key).put("to", to));
+  }
+
+  /**
+   * Returns up to the scan's limit of rows, by default 100, after the previous page's token. Null =
+   * the first page.
+   */
+  public CompletableFuture<Page> scanPage(Scan scan, String token) {
+    return scanPage(scan, token, new ArrayList<>());
+  }
+
+  /** Adds a job, and returns its id. The trace context may be null. */
+  public CompletableFuture<String> enqueue(
+      String queue, Bytes payload, Duration delay, String traceparent) {
+    ObjectNode job = Json.enqueue(queue, payload, delay, traceparent);
+    return call(Call.write(Call.BATCH, job), result -> job.get("id").asText());
+  }
+
+  /** The function has a thread, since its reads block. */
+  public <T> CompletableFuture<T> transact(Function<Transaction, T> work) {
+    return CompletableFuture.supplyAsync(() -> client.transact(work), executor);
+  }
+
+  private <T> CompletableFuture<T> call(Call call, Function<JsonNode, T> read) {
+    return leaveLoop(session.start(call)).thenApply(read);
+  }
+
+  /** Unlike {@code thenApplyAsync}, it also moves a failure to the executor. */
+  private <T> CompletableFuture<T> leaveLoop(CompletableFuture<T> future) {
+    return future.whenCompleteAsync((result, error) -> {}, executor);
+  }
+
+  private CompletableFuture<List<Optional<Entry>>> multiGet(
+      List<Bytes> keys, List<Optional<Entry>> found) {
+    if (found.size() == keys.size()) {
+      return CompletableFuture.completedFuture(found);
+    }
+    var call =
+        new Call(
+            "/v1/multi-get?", withStaleness(Json.keys(keys.subList(found.size(), keys.size()))));
+    return leaveLoop(session.start(call))
+        .thenCompose(
+            result -> {
+              result.get("rows").forEach(row -> found.add(Entry.of(keys.get(found.size()), row)));
+              return multiGet(keys, found);
+            });
+  }
+
+  private CompletableFuture<Page> scanPage(Scan scan, String token, List<Entry> rows) {
+    long limit = scan.limit == Long.MAX_VALUE ? 100 : scan.limit;
+    return leaveLoop(scan.read(session, token, limit - rows.size(), true))
+        .thenCompose(
+            part -> {
+              rows.addAll(part.rows());
+              String next = part.token().orElse(null);
+              return next == null || rows.size() >= limit
+                  ? CompletableFuture.completedFuture(new Page(rows, next))
+                  : scanPage(scan, next, rows);
+            });
+  }
+
+  private CompletableFuture<Boolean> writeIf(ObjectNode write, Expected expected) {
+    return call(
+        Call.write(Call.BATCH, write.set("if", expected.json)),
+        result -> result.get("applied").asBoolean());
+  }
+
+  private CompletableFuture<Long> count(ObjectNode write) {
+    return call(
+        Call.write(Call.BATCH, write), result -> kept(result, "number").get("number").asLong());
+  }
+
+  private ObjectNode withStaleness(ObjectNode read) {
+    return maxStalenessMs == null ? read : read.put("max_staleness_ms", maxStalenessMs);
+  }
+
+  private static JsonNode kept(JsonNode result, String field) {
+    if (!result.has(field)) {
+      throw new KvException(Kind.IN_DOUBT, "the write took effect, but its result is lost");
+    }
+    return result;
+  }
+}

@@ -1,0 +1,227 @@
+package com.example.kvstore;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Flow;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import javax.net.ssl.SSLHandshakeException;
+
+/** One request, and the lines of its response. Its reader runs on the loop. */
+final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
+  static final String REFUSED = "the connection was refused";
+
+  private static final int PIECE_BYTES = 64 << 10;
+  private static final JsonNode END = MissingNode.getInstance();
+
+  volatile long movedAt = Loop.now();
+  boolean hasReceived;
+
+  private final Loop loop;
+  private final ByteArrayOutputStream line = new ByteArrayOutputStream();
+  private final Consumer<JsonNode> reader;
+
+  /** Is told why the response has ended, unless it was closed. */
+  private final Consumer<JsonNode> onEnd;
+
+  private final CompletableFuture<?> response;
+
+  /** Of a watch, after its first batch. */
+  private BlockingQueue<JsonNode> unread;
+
+  private volatile int status;
+  private volatile Flow.Subscription subscription;
+  private boolean hasDemand;
+  private boolean isClosed;
+
+  Connection(
+      Store store,
+      String method,
+      String path,
+      Map<String, String> headers,
+      byte[] body,
+      Consumer<JsonNode> reader,
+      Consumer<JsonNode> onEnd) {
+    this.loop = store.loop;
+    this.reader = reader;
+    this.onEnd = onEnd;
+    HttpRequest.Builder request =
+        HttpRequest.newBuilder(URI.create(store.url + path)).header("Sec-Kv-Client", "java/0.8.0");
+    headers.forEach(request::header);
+    response = send(store, request.method(method, publisherOf(body)).build());
+    response.whenCompleteAsync(
+        (ended, error) -> {
+          if (error != null) {
+            end(error);
+          }
+        },
+        loop);
+  }
+
+  /** Later messages wait for {@link #next}. */
+  void detach() {
+    unread = new LinkedBlockingQueue<>();
+  }
+
+  /**
+   * For any thread. Null = none has come within a short time; a missing node = the response has
+   * ended.
+   */
+  JsonNode next() throws InterruptedException {
+    loop.execute(this::demand);
+    return unread.poll(Loop.LOOK_MS, TimeUnit.MILLISECONDS);
+  }
+
+  void close() {
+    // The socket of a complete response may serve another request by now.
+    if (!isClosed) {
+      if (subscription != null) {
+        subscription.cancel();
+      }
+      response.cancel(true);
+    }
+    isClosed = true;
+  }
+
+  @Override
+  public void onSubscribe(Flow.Subscription given) {
+    subscription = given;
+    loop.execute(this::demand);
+  }
+
+  @Override
+  public void onNext(List<ByteBuffer> pieces) {
+    loop.execute(
+        () -> {
+          movedAt = Loop.now();
+          hasReceived = true;
+          hasDemand = false;
+          try {
+            for (ByteBuffer piece : pieces) {
+              take(piece);
+            }
+            demand();
+          } catch (IOException | RuntimeException error) {
+            subscription.cancel();
+            end(error);
+          }
+        });
+  }
+
+  @Override
+  public void onError(Throwable error) {
+    loop.execute(() -> end(error));
+  }
+
+  @Override
+  public void onComplete() {
+    loop.execute(
+        () -> {
+          if (!isClosed && status == 204) {
+            reader.accept(Json.object());
+          }
+          end(new IOException("the response has ended early"));
+        });
+  }
+
+  /** A client that cannot be created, as without free file descriptors, is a failed connection. */
+  private CompletableFuture<?> send(Store store, HttpRequest request) {
+    try {
+      return store.http().sendAsync(request, this::subscriberOf);
+    } catch (RuntimeException | InternalError error) {
+      return CompletableFuture.failedFuture(new ConnectException(error.toString()));
+    }
+  }
+
+  /** In pieces, so that a narrow line does not look silent. */
+  private HttpRequest.BodyPublisher publisherOf(byte[] body) {
+    if (body.length <= PIECE_BYTES) {
+      return HttpRequest.BodyPublishers.ofByteArray(body);
+    }
+    Iterable<byte[]> pieces =
+        () ->
+            IntStream.iterate(0, start -> start < body.length, start -> start + PIECE_BYTES)
+                .mapToObj(
+                    start -> {
+                      movedAt = Loop.now();
+                      return Arrays.copyOfRange(
+                          body, start, Math.min(start + PIECE_BYTES, body.length));
+                    })
+                .iterator();
+    return HttpRequest.BodyPublishers.fromPublisher(
+        HttpRequest.BodyPublishers.ofByteArrays(pieces), body.length);
+  }
+
+  private HttpResponse.BodySubscriber<Void> subscriberOf(HttpResponse.ResponseInfo head) {
+    status = head.statusCode();
+    if (status != 204 && !head.headers().firstValue("Content-Type").orElse("").contains("json")) {
+      onError(new IOException("the response has the status " + status + ", and is not JSON"));
+      return HttpResponse.BodySubscribers.discarding();
+    }
+    return HttpResponse.BodySubscribers.fromSubscriber(this);
+  }
+
+  private void take(ByteBuffer piece) throws IOException {
+    byte[] bytes = new byte[piece.remaining()];
+    piece.get(bytes);
+    for (int start = 0, end = 0; start < bytes.length && !isClosed; start = ++end) {
+      while (end < bytes.length && bytes[end] != '\n') {
+        end++;
+      }
+      line.write(bytes, start, end - start);
+      if (end < bytes.length && line.size() > 0) {
+        JsonNode message = Json.MAPPER.readTree(line.toByteArray());
+        line.reset();
+        message = status < 300 ? message : Json.object().set("problem", message);
+        if (unread == null) {
+          reader.accept(message);
+        } else {
+          unread.add(message);
+        }
+      }
+    }
+  }
+
+  /** A slow reader of a watch holds its store back. */
+  private void demand() {
+    if (!hasDemand && (unread == null || unread.isEmpty())) {
+      hasDemand = true;
+      subscription.request(1);
+    }
+  }
+
+  private void end(Throwable error) {
+    Throwable cause = error instanceof CompletionException ? error.getCause() : error;
+    boolean isUnsent =
+        cause instanceof ConnectException
+            || cause instanceof HttpConnectTimeoutException
+            || cause instanceof SSLHandshakeException;
+    boolean wasOpen = !isClosed;
+    isClosed = true;
+    if (unread != null) {
+      unread.add(END);
+    } else if (wasOpen) {
+      String why =
+          cause instanceof ConnectException && cause.getMessage() == null
+              ? REFUSED
+              : cause.toString();
+      onEnd.accept(Json.problem(isUnsent ? "unavailable" : "in_doubt", why));
+    }
+  }
+}

@@ -1,0 +1,209 @@
+package com.example.kvstore;
+
+import com.example.kvstore.KvException.Kind;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.net.URI;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Calls: shared requests, their limit, and retries that take effect once. Its state belongs to the
+ * loop.
+ */
+final class Session {
+  private static final int REQUESTS_MIN = 2;
+  private static final int REQUESTS_MAX = 128;
+
+  // A shared request waits so long for each one in flight. So calls to an unavailable region take
+  // few connections.
+  private static final long LINGER_MS = 1;
+
+  // A shorter attempt could time out, and replace a store's definite error with doubt.
+  private static final long LAST_ATTEMPT_MS = 500;
+
+  final Loop loop = new Loop();
+  final Sites sites;
+  final long timeoutMs;
+  volatile boolean isClosed;
+
+  private final Gate requests = new Gate(REQUESTS_MAX);
+  private final Map<List<Object>, Exchange> gathering = new HashMap<>();
+  private long halvedAt;
+  private volatile long clockOffsetMs;
+
+  Session(Map<URI, Credentials> seeds, long timeoutMs, boolean anySite) {
+    this.timeoutMs = timeoutMs;
+    sites = new Sites(loop, seeds, anySite);
+  }
+
+  void close() {
+    isClosed = true;
+    loop.execute(sites::close);
+  }
+
+  /** For any thread. The result completes on the loop. */
+  CompletableFuture<JsonNode> start(Call call) {
+    call.timeoutMs = call.timeoutMs == 0 ? timeoutMs : call.timeoutMs;
+    call.deadline =
+        Math.max(Loop.now(), call.waitUntil == null ? 0 : call.waitUntil) + call.timeoutMs;
+    call.firstSent =
+        call.firstSent == 0 ? System.currentTimeMillis() + clockOffsetMs : call.firstSent;
+    loop.execute(() -> attempt(call));
+    return call.result;
+  }
+
+  /** Blocks. The call is cancelled when the wait is over. */
+  JsonNode run(Call call, BooleanSupplier isOver) {
+    call.isCancelled = isOver.getAsBoolean();
+    call.isCancelled = !Loop.await(start(call), Long.MAX_VALUE, isOver);
+    return Loop.join(call.result);
+  }
+
+  JsonNode run(Call call) {
+    return run(call, Loop::isInterrupted);
+  }
+
+  boolean isOver(Call call) {
+    return isClosed || call.isCancelled || Loop.now() >= call.deadline;
+  }
+
+  void onFailure(Call call, JsonNode problem) {
+    boolean isFinal = Json.is(problem, "retry", "never");
+    boolean isNotPrimary = Json.is(problem, "site", "not_primary");
+    if (Json.is(problem, "retry", "elsewhere") && call.store != null && !isOver(call)) {
+      call.site.movePast(call.store);
+      sites.survey();
+    }
+    if (call.isInDoubt && !Json.is(problem, "kind", "wrong_value")) {
+      if (isFinal || isNotPrimary || call.idempotencyKey == null) {
+        giveUp(call);
+        return;
+      }
+    } else if (Json.is(problem, "kind", "first_sent")) {
+      call.firstSent = problem.path("cluster_unix_ms").asLong();
+      clockOffsetMs = call.firstSent - System.currentTimeMillis();
+      call.idempotencyKey = Json.randomHex(16);
+    } else if (isFinal || (isNotPrimary && sites.anySite)) {
+      KvException error = KvException.of(problem);
+      if (error.kind() != Kind.DENIED
+          || call.site.current.credentials.currentToken(0).equals(call.token)) {
+        call.result.completeExceptionally(error);
+        return;
+      }
+    }
+    long due =
+        Loop.now() + problem.path("retry_after_ms").asLong() + Loop.backOffMs(++call.attemptCount);
+    boolean isLast =
+        problem.has("status")
+            && call.deadline - due < Math.min(LAST_ATTEMPT_MS, call.timeoutMs / 8);
+    attemptAt(call, isLast ? call.deadline : due);
+  }
+
+  private void attemptAt(Call call, long due) {
+    if (isOver(call) || Loop.now() >= due) {
+      attempt(call);
+    } else {
+      loop.after(Math.min(due - Loop.now(), Loop.LOOK_MS), () -> attemptAt(call, due));
+    }
+  }
+
+  private void attempt(Call call) {
+    if (isOver(call)) {
+      giveUp(call);
+    } else if (call.isInDoubt) {
+      // It keeps its site and its token: elsewhere, or as another user, it would be applied again.
+      submit(call);
+    } else if (sites.site == null || sites.refusal != null) {
+      sites
+          .survey()
+          .thenRun(
+              () -> {
+                if (sites.refusal != null) {
+                  call.result.completeExceptionally(sites.refusal);
+                } else {
+                  attemptAt(call, Loop.now() + (sites.site == null ? 100 : 0));
+                }
+              });
+    } else if (call.onlySite != null && call.onlySite.isLeft) {
+      call.result.completeExceptionally(
+          new KvException(Kind.CONFLICT, "another site has become the primary"));
+    } else {
+      call.site = sites.site;
+      call.token = call.site.current.credentials.currentToken(Credentials.TOKEN_AGE_MS);
+      submit(call);
+    }
+  }
+
+  private void giveUp(Call call) {
+    String why =
+        call.reasons.isEmpty()
+            ? sites.whyNoSite()
+            : call.reasons.entrySet().stream()
+                .map(one -> one.getKey() + ": " + one.getValue())
+                .collect(Collectors.joining("; "));
+    KvException error;
+    if (call.isInDoubt) {
+      error = new KvException(Kind.IN_DOUBT, "the write may have taken effect: " + why);
+    } else if (isClosed || call.isCancelled) {
+      error =
+          isClosed
+              ? new KvException(Kind.CLOSED, "the client is closed")
+              : new KvException(Kind.INTERRUPTED, "the call was interrupted");
+    } else {
+      error =
+          new KvException(
+              Kind.UNAVAILABLE,
+              "no store served the request within " + call.timeoutMs + " ms: " + why);
+    }
+    call.result.completeExceptionally(error);
+  }
+
+  private void submit(Call call) {
+    List<Object> subject = List.of(call.target, call.site, call.token);
+    Exchange earlier = gathering.get(subject);
+    if (earlier != null && earlier.hasRoomFor(call)) {
+      earlier.join(call);
+      return;
+    }
+    var exchange = new Exchange(this, call);
+    exchange.join(call);
+    if (call.isShared()) {
+      gathering.put(subject, exchange);
+      int count = call.isUrgent ? Math.min(requests.count, 1) : requests.count;
+      loop.after(count * LINGER_MS, () -> exchange.gathered.complete(null));
+      exchange.gathered.thenRunAsync(() -> send(exchange, subject), loop);
+    } else if (call.isLasting()) {
+      exchange.begin();
+    } else {
+      send(exchange, subject);
+    }
+  }
+
+  private void send(Exchange exchange, List<Object> subject) {
+    Gate.Turn turn = requests.enter(exchange.first.deadline, exchange.first.isUrgent);
+    turn.thenRun(
+        () -> {
+          gathering.remove(subject, exchange);
+          exchange.begin();
+        });
+    exchange.ended.thenRunAsync(
+        () -> {
+          // Rejections cost a store time too. So its pushback halves the requests, once for all
+          // that were in flight.
+          if (!exchange.wasLimited) {
+            requests.limit = Math.min(requests.limit + 1 / requests.limit, REQUESTS_MAX);
+          } else if (exchange.began > halvedAt) {
+            requests.limit = Math.max(Math.min(requests.limit, requests.count) / 2, REQUESTS_MIN);
+            halvedAt = Loop.now();
+          }
+          gathering.remove(subject, exchange);
+          requests.leave(turn);
+          gathering.values().forEach(waiting -> waiting.gathered.complete(null));
+        },
+        loop);
+  }
+}

@@ -1,0 +1,145 @@
+#!/usr/bin/env bash
+# The tool chains of the libraries for TypeScript, Java and Go. It needs Debian, whose Maven repository it uses.
+#
+#   eng/clients.sh                     builds them with their drivers, and their packages into artifacts/clients
+#   eng/clients.sh --lint              the same, and runs their formatters and linters, which change nothing
+#   eng/clients.sh --bench             the same, and builds their loads for bench/turns
+#   eng/clients.sh --format            lays their code out
+#   eng/clients.sh --test LIBRARY      runs a library's own tests against the cluster in KVCTL_SEEDS
+#   eng/clients.sh --try LIBRARY DIR   installs it in DIR, and runs the programs DIR/first and DIR/all of LibraryTests
+set -euo pipefail
+# shellcheck source=eng/environment.sh
+source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
+
+root=$PWD
+output=$root/artifacts/clients
+tools=$root/artifacts/tools
+export PATH=$tools/go/bin:$tools/staticcheck/bin:$root/artifacts/browser/node_modules/.bin:$PATH
+export GOTOOLCHAIN=local GOPROXY=off GOFLAGS=-buildvcs=false GOPATH=$output/gopath
+export MAVEN_OPTS=-XX:TieredStopAtLevel=1
+go_module=$(sed -n 's/^module //p' clients/go/go.mod)
+
+maven() {
+  mvn --offline --quiet --batch-mode "-Dmaven.repo.local=$output/maven" "$@"
+}
+
+format_java() {
+  find clients/java/src bench/libraries -name '*.java' -print0 |
+    CONDA_PREFIX=$tools/java JAVA_HOME=$tools/java/lib/jvm xargs -0 "$tools/java/bin/google-java-format" "$@"
+}
+
+build() {
+  eng/setup.sh --clients
+  mkdir -p "$output"
+  say "building the libraries"
+  (
+    cd clients/typescript
+    [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --no-audit --no-fund --silent
+    rm -rf dist
+    npm pack --loglevel error --pack-destination "$output" >"$output/npm.log" || stop "$(cat "$output/npm.log")"
+  )
+  [ -d "$output/maven" ] || cp -rL /usr/share/maven-repo "$output/maven"
+  maven --file clients/java -DskipTests install
+  go -C clients/go build -o "$output/go-driver" ./internal/driver
+}
+
+lint() {
+  biome ci --error-on-warnings clients/typescript bench/libraries
+  format_java --dry-run --set-exit-if-changed
+  checkstyle -c clients/java/checkstyle.xml clients/java/src bench/libraries
+  [ -z "$(gofmt -l clients/go bench/libraries)" ] || stop "gofmt would change $(gofmt -l clients/go bench/libraries)"
+  (cd clients/go && go vet ./... && staticcheck ./...)
+  build_loads
+}
+
+# Each load is a program that is named after its library.
+build_loads() {
+  local folder=$output/bench
+  rm -rf "$folder"
+  mkdir -p "$folder"
+  cp bench/libraries/load.mts "$folder"
+  (cd "$folder" && compile_typescript)
+  javac -Xlint:all -Werror -cp clients/java/target/classes -d "$folder" bench/libraries/Load.java
+  copy_jars "$folder"
+  printf '#!/bin/sh\nexec node "%s/load.mjs" "$@"\n' "$folder" >"$folder/typescript"
+  printf '#!/bin/sh\nexec java -cp "%s:%s/*" Load "$@"\n' "$folder" "$folder" >"$folder/java"
+  chmod +x "$folder/typescript" "$folder/java"
+  go -C bench/libraries/go build -o "$folder/go"
+}
+
+# In the working directory, with the built package.
+compile_typescript() {
+  local modules=$root/clients/typescript/node_modules
+  npm install --offline --no-audit --no-fund --silent --prefix . "$output"/kvstore-*.tgz
+  "$modules/.bin/tsc" --strict --target es2022 --module nodenext --typeRoots "$modules/@types" --types node ./*.mts
+}
+
+copy_jars() {
+  cp "$root"/clients/java/target/kvstore-*.jar /usr/share/java/jackson-{core,databind,annotations}.jar "$1"
+}
+
+test_library() {
+  case "$1" in
+    typescript) node --test clients/typescript/dist/test/*.test.js ;;
+    java) maven --file clients/java surefire:test ;;
+    go) CGO_ENABLED=1 CC=gcc go -C clients/go test -race -count=1 ./... ;;
+  esac
+}
+
+try_typescript() {
+  cp first first.mts
+  { echo 'import { KvError, Range, tuples } from "kvstore";' && cat all; } >all.mts
+  compile_typescript
+  node first.mjs
+  node all.mjs
+}
+
+try_java() {
+  copy_jars .
+  cp first First.java
+  { printf 'import java.%s.*;\n' time util util.concurrent && cat all; } >All.java
+  java -cp './*' First.java
+  java -cp './*' All.java
+}
+
+# The first program gets the library from a git URL, and the second from a directory.
+try_go() {
+  mkdir -p repository/clients one other
+  cp -r "$root/clients/go" repository/clients
+  git -C repository init --quiet --initial-branch main
+  git -C repository add .
+  git -C repository -c user.name=test -c user.email=test@example.com commit --quiet --message library
+  cp first one/main.go
+  sed 's|^\t"fmt"|\t"errors"\n\t"fmt"\n\t"time"\n\t"'"$go_module"'/tuple"|' all >other/main.go
+  export GOPATH=$PWD/gopath GOFLAGS='-mod=mod -modcacherw' GOPROXY=direct GOPRIVATE='*' GIT_ALLOW_PROTOCOL=https:file
+  export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$PWD/repository.insteadOf
+  export GIT_CONFIG_VALUE_0=https://git.invalid/kvstore
+  for program in "one git.invalid/kvstore.git/clients/go@main" "other ../repository/clients/go"; do
+    go -C "${program% *}" mod init example
+    go -C "${program% *}" mod edit -require "$go_module@v0.0.0" -replace "$go_module=${program#* }"
+    go -C "${program% *}" run .
+  done
+}
+
+case "${1:-}" in
+  "") build ;;
+  --lint)
+    build
+    lint
+    ;;
+  --bench)
+    build
+    build_loads
+    # etcd's own client is in Debian's golang-etcd-server-dev.
+    [ ! -d /usr/share/gocode/src/go.etcd.io ] || GO111MODULE=off GOPATH=/usr/share/gocode \
+      go -C bench/libraries/go build -tags etcd -gcflags=-lang=go1.23 -o "$output/bench/etcd-go"
+    ;;
+  --format)
+    biome check --write clients/typescript bench/libraries
+    format_java --replace
+    gofmt -w clients/go bench/libraries
+    ;;
+  --test) test_library "${2:?a library}" ;;
+  --try) cd "${3:?a directory}" && "try_$2" ;;
+  *) stop "unknown argument '$1'; use no argument, --lint, --bench, --format, --test or --try" ;;
+esac
