@@ -40,6 +40,7 @@ final class Exchange {
   final Call first;
   boolean wasLimited;
   long began;
+  int callCount;
 
   private final Session session;
   private final Site site;
@@ -69,6 +70,7 @@ final class Exchange {
 
   void join(Call call) {
     open.add(call);
+    callCount++;
     byteCount += call.body.length;
     if (!hasRoomFor(call)) {
       gathered.complete(null);

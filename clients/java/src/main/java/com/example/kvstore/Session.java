@@ -33,6 +33,7 @@ final class Session {
   private final Gate requests = new Gate(REQUESTS_MAX);
   private final Map<List<Object>, Exchange> gathering = new HashMap<>();
   private long halvedAt;
+  private int lastCallCount;
   private volatile long clockOffsetMs;
 
   Session(Map<URI, Credentials> seeds, long timeoutMs, boolean anySite) {
@@ -167,6 +168,9 @@ final class Session {
     Exchange earlier = gathering.get(subject);
     if (earlier != null && earlier.hasRoomFor(call)) {
       earlier.join(call);
+      if (requests.count == 0) {
+        sendIfGathered(earlier);
+      }
       return;
     }
     var exchange = new Exchange(this, call);
@@ -174,12 +178,26 @@ final class Session {
     if (call.isShared()) {
       gathering.put(subject, exchange);
       int count = call.isUrgent ? Math.min(requests.count, 1) : requests.count;
-      loop.after(count * LINGER_MS, () -> exchange.gathered.complete(null));
+      if (count == 0) {
+        sendIfGathered(exchange);
+      }
+      if (!exchange.gathered.isDone()) {
+        loop.after(Math.max(count, 1) * LINGER_MS, () -> exchange.gathered.complete(null));
+      }
       exchange.gathered.thenRunAsync(() -> send(exchange, subject), loop);
     } else if (call.isLasting()) {
       exchange.begin();
     } else {
       send(exchange, subject);
+    }
+  }
+
+  /**
+   * The threads that the last request has woken come back one by one, and should share the next.
+   */
+  private void sendIfGathered(Exchange exchange) {
+    if (exchange.callCount >= lastCallCount) {
+      exchange.gathered.complete(null);
     }
   }
 
@@ -202,7 +220,8 @@ final class Session {
           }
           gathering.remove(subject, exchange);
           requests.leave(turn);
-          gathering.values().forEach(waiting -> waiting.gathered.complete(null));
+          lastCallCount = exchange.callCount;
+          gathering.values().forEach(this::sendIfGathered);
         },
         loop);
   }
