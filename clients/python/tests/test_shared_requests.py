@@ -19,6 +19,7 @@ from support import PATIENCE, SEEDS, run_program, wait_until
 import kvstore.aio
 from kvstore._http import Connection
 from kvstore._process import Process
+from kvstore._session import BATCH
 
 TASKS = 100
 
@@ -181,6 +182,20 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
                 wait_until(lambda: process.requests.count == 0)
                 self.assertEqual({}, process.gathering, f"after line {line}")
             self.assertGreater(line, 100)
+
+    async def test_a_write_is_in_doubt_if_its_request_is_sent_after_its_timeout(self):
+        await self.kv.get(self.key)
+        session, write = self.kv._session, b'{"op":"add","key":"%b"' % self.key.encode()
+        short, long = (session.new_call(BATCH, write, once=True) for _ in range(2))
+
+        def send_nothing_yet(_):
+            short.deadline = 0
+
+        with mock.patch.object(Connection, "_send", send_nothing_yet):
+            expiring, staying = (asyncio.create_task(session.run(call)) for call in (short, long))
+            with self.assertRaises(kvstore.InDoubtError):
+                await expiring
+        await staying
 
     def test_an_interrupted_watch_takes_no_batch_from_the_others(self):
         with kvstore.Client(SEEDS, timeout=PATIENCE) as kv:
