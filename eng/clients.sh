@@ -34,7 +34,8 @@ build() {
   say "building the libraries"
   (
     cd clients/typescript
-    [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --ignore-scripts --no-audit --no-fund --silent
+    [ node_modules/.package-lock.json -nt package-lock.json ] ||
+      npm ci --ignore-scripts --no-audit --no-fund --loglevel error --fetch-retries 5 --fetch-retry-mintimeout 500
     rm -rf dist
     npm pack --loglevel error --pack-destination "$output" >"$output/npm.log" || stop "$(cat "$output/npm.log")"
   )
