@@ -85,7 +85,10 @@ func (tx *Tx) finish(returned error) (isFinal bool, err error) {
 
 func (tx *Tx) commit(operations []any) error {
 	turn := tx.runs.turn
-	if tx.runs.turn = nil; len(operations) == 0 && turn == nil && !tx.hasScanned && len(tx.rows) <= 1 {
+	tx.runs.turn = nil
+	// One read of one key needs no check against others.
+	isConsistent := !tx.hasScanned && len(tx.rows) <= 1
+	if len(operations) == 0 && turn == nil && isConsistent {
 		return nil
 	}
 	step := newWrite("/v1/transact?", object{

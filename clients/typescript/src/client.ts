@@ -1,6 +1,7 @@
+import { lead } from "./election.js";
 import { ensure, KvError } from "./errors.js";
 import type { Handler } from "./job.js";
-import { Holder, type Lock, type LockOptions, lead } from "./lock.js";
+import { Holder, type Lock, type LockOptions } from "./lock.js";
 import { type EnqueueOptions, newJob } from "./queue.js";
 import { type Page, type ScanOptions, scan } from "./scan.js";
 import { type CallOptions, type ClientOptions, Session } from "./session.js";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import { ensure, hasKind, isOutage, KvError } from "./errors.js";
+import { ensure, isOutage, KvError } from "./errors.js";
 import type { Call } from "./exchange.js";
 import { Lease, msLeft, readClocks } from "./lease.js";
 import type { CallOptions, Session } from "./session.js";
@@ -24,7 +24,7 @@ const ACQUIRE: Route = { target: "/v1/acquire?", isLasting: true };
 // The first poll is short. Its end shows that a store is reachable, and brings the ticket.
 const FIRST_POLL_MS = 1000;
 const POLL_MS = 30_000;
-const OUTAGE_MS = 500;
+export const OUTAGE_MS = 500;
 
 /** A lock that is held, and renewed in the background. */
 export class Lock implements AsyncDisposable {
@@ -83,11 +83,9 @@ export class Holder {
     const { ttlMs = 10_000, waitMs = Number.POSITIVE_INFINITY, owner = `${hostname()}/${process.pid}` } = options;
     checkOptions(options, "ttlMs", "waitMs", "fair", "owner", "signal");
     ensure(waitMs >= 0, `waitMs is 0 or more, not ${waitMs}`);
-    [this.#name, this.#ttlMs, this.#deadline] = [
-      Buffer.from(toBytes(name)),
-      toMs(ttlMs, "ttlMs", 1000),
-      now() + waitMs,
-    ];
+    this.#name = Buffer.from(toBytes(name));
+    this.#ttlMs = toMs(ttlMs, "ttlMs", 1000);
+    this.#deadline = now() + waitMs;
     const holder = randomBytes(8).toString("hex");
     this.#fields = { key: base64(name), key_encoding: "base64", owner: toText(owner), holder };
   }
@@ -168,30 +166,5 @@ export class Holder {
       setTimeout(() => this.#unlock(true, false), OUTAGE_MS).unref();
       return undefined;
     }
-  }
-}
-
-/** Runs the function under a fair lock. It runs again if it has lost the lock or met an outage. */
-export async function lead(
-  session: Session,
-  name: Data,
-  work: (lock: Lock, signal: AbortSignal) => unknown,
-  options: LockOptions,
-): Promise<void> {
-  const stop = options.signal ?? new AbortController().signal;
-  while (!stop.aborted) {
-    let lock: Lock | undefined;
-    try {
-      lock = await new Holder(session, name, { ...options, fair: true, waitMs: undefined }).acquire();
-      await work(lock, AbortSignal.any([lock.signal, stop]));
-      if (!lock.lease.isLost) return;
-    } catch (error) {
-      if (stop.aborted || session.isClosed) return;
-      if (!isOutage(error) && !hasKind(error, "lock_lost") && !lock?.lease.isLost) throw error;
-      session.log(`the election '${name}' begins again: ${error}`);
-    } finally {
-      await lock?.release();
-    }
-    await pause(OUTAGE_MS, () => stop.aborted);
   }
 }

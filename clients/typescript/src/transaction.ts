@@ -158,9 +158,13 @@ export class Transaction {
   }
 
   async #send(operations: Fields[]): Promise<boolean> {
-    const [{ runs }, proofs, { turn }] = [this, this.#proofs, this.runs];
+    const runs = this.runs;
+    const proofs = this.#proofs;
+    const turn = runs.turn;
     runs.turn = undefined;
-    if (!operations.length && !turn && !this.#hasScanned && this.#rows.size <= 1 && proofs.length <= 1) return true;
+    // One read of one key needs no check against others.
+    const isConsistent = !this.#hasScanned && this.#rows.size <= 1 && proofs.length <= 1;
+    if (operations.length === 0 && !turn && isConsistent) return true;
     const options = { isWrite: operations.length > 0, signal: runs.signal, site: this.#site };
     const { problem } = await runs.session
       .call({ target: "/v1/transact?", isUrgent: proofs.length > 0 }, { operations, proofs, turn }, options)
