@@ -3,7 +3,7 @@ import { ensure, KvError } from "./errors.js";
 import type { Handler } from "./job.js";
 import { Holder, type Lock, type LockOptions } from "./lock.js";
 import { type EnqueueOptions, newJob } from "./queue.js";
-import { type Page, type ScanOptions, scan } from "./scan.js";
+import { type Page, SCAN_OPTIONS, type ScanOptions, scan } from "./scan.js";
 import { type CallOptions, type ClientOptions, Session } from "./session.js";
 import { Runs, type Transaction } from "./transaction.js";
 import {
@@ -164,11 +164,13 @@ export class Client implements Disposable {
 
   /** Reads a page at a time, so it is no snapshot. */
   async *scan(keys: Keys, options: ScanOptions = {}): AsyncGenerator<Entry> {
+    checkOptions(options, ...SCAN_OPTIONS);
     for await (const page of scan(this.#session, keys, options)) yield* page.rows;
   }
 
   /** Returns up to `limit` rows, by default 100, which follow the token of the previous page. */
   async scanPage(keys: Keys, options: ScanOptions & { token?: string } = {}): Promise<Page> {
+    checkOptions(options, ...SCAN_OPTIONS, "token");
     const [limit, page] = [options.limit ?? 100, { rows: [] } as Page];
     ensure(limit >= 1, `a page has 1 row or more, not ${limit}`);
     for await (const part of scan(

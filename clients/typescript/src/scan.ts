@@ -11,6 +11,8 @@ export interface ScanOptions extends CallOptions {
   delimiter?: Data;
 }
 
+export const SCAN_OPTIONS = ["limit", "reverse", "keysOnly", "delimiter", "signal"];
+
 /** `token` continues the scan in any process and client. The last page has none. */
 export interface Page {
   rows: Entry[];

@@ -1,7 +1,7 @@
 import { hasKind } from "./errors.js";
 import { SILENCE_MS } from "./exchange.js";
 import type { CallOptions, Session } from "./session.js";
-import { type Keys, toEntry, toRange } from "./values.js";
+import { checkOptions, type Keys, toEntry, toRange } from "./values.js";
 import { backOffMs, LOOK_MS, now, pause } from "./waiting.js";
 import { bytesIn, type Message, toForm, WATCH } from "./wire.js";
 
@@ -32,7 +32,9 @@ export interface Batch {
 
 /** With a cursor, given or received, it waits through outages. Without one it fails after the client's timeout. */
 export async function* watch(session: Session, keys: Keys, options: WatchOptions): AsyncGenerator<Batch> {
-  const [{ start, end }, { signal }] = [toRange(keys), options];
+  checkOptions(options, "cursor", "fromNow", "keysOnly", "signal");
+  const { start, end } = toRange(keys);
+  const { signal } = options;
   const isOver = (): boolean => session.isClosed || signal?.aborted === true;
   let [cursor, hasWarned] = [options.cursor, false];
   while (!isOver()) {

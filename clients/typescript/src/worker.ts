@@ -2,7 +2,7 @@
 import { ensure, hasKind } from "./errors.js";
 import { Attempt, type Handler } from "./job.js";
 import type { Session } from "./session.js";
-import { toMs, toText } from "./values.js";
+import { checkOptions, toMs, toText } from "./values.js";
 import { Latch, now, pause } from "./waiting.js";
 import type { Message } from "./wire.js";
 
@@ -25,6 +25,17 @@ export interface Slot {
   /** False = too many jobs of the worker wait already. */
   tryWait(): boolean;
 }
+
+const OPTIONS = [
+  "signal",
+  "concurrency",
+  "attemptsMax",
+  "retryDelayMs",
+  "retryDelayMaxMs",
+  "claimTtlMs",
+  "handlerTimeoutMs",
+  "shutdownTimeoutMs",
+];
 
 const POLL_MS = 10_000;
 const WAITING_MAX = 100;
@@ -72,6 +83,7 @@ export class Worker {
     readonly handler: Handler,
     private readonly options: WorkerOptions,
   ) {
+    checkOptions(options, ...OPTIONS);
     const { claimTtlMs = 30_000, handlerTimeoutMs: ms } = options;
     ensure(typeof handler === "function", "a handler is a function");
     this.settings = {
