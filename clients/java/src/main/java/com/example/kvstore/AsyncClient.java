@@ -18,29 +18,28 @@ import java.util.function.Function;
  * stop its call. The futures complete on a pool, so their callbacks may block.
  */
 public final class AsyncClient {
-  private final KvClient client;
   private final Session session;
   private final Executor executor;
-  private final Long maxStalenessMs;
 
-  AsyncClient(KvClient client, Executor executor, Long maxStalenessMs) {
-    this.client = client;
-    this.session = client.session;
+  /** Further fields of each read of keys: a staleness or a view. */
+  private final ObjectNode readFields;
+
+  AsyncClient(Session session, Executor executor, ObjectNode readFields) {
+    this.session = session;
     this.executor = executor;
-    this.maxStalenessMs = maxStalenessMs;
+    this.readFields = readFields;
   }
 
   public CompletableFuture<Optional<Entry>> get(Bytes key) {
+    ObjectNode get = Json.operation("get", key).setAll(readFields);
     return call(
-        new Call(Call.BATCH, withStaleness(Json.operation("get", key))),
-        result -> Entry.of(key, result.get("row")));
+        new Call(Call.BATCH, get), result -> Entry.of(key, result.get("row"), Json.rawOf(result)));
   }
 
   /** It does not transfer the value. */
   public CompletableFuture<Boolean> exists(Bytes key) {
-    return call(
-        new Call(Call.BATCH, withStaleness(Json.operation("get", key).put("exists_only", true))),
-        result -> result.hasNonNull("row"));
+    ObjectNode get = Json.operation("get", key).put("exists_only", true).setAll(readFields);
+    return call(new Call(Call.BATCH, get), result -> result.hasNonNull("row"));
   }
 
   /**
@@ -149,7 +148,8 @@ public final class AsyncClient {
 
   /** The function has a thread, since its reads block. */
   public <T> CompletableFuture<T> transact(Function<Transaction, T> work) {
-    return CompletableFuture.supplyAsync(() -> client.transact(work), executor);
+    return CompletableFuture.supplyAsync(
+        () -> Transaction.runUntilCommitted(session, work), executor);
   }
 
   private <T> CompletableFuture<T> call(Call call, Function<JsonNode, T> read) {
@@ -166,10 +166,9 @@ public final class AsyncClient {
     if (found.size() == keys.size()) {
       return CompletableFuture.completedFuture(found);
     }
-    var call =
-        new Call(
-            "/v1/multi-get?", withStaleness(Json.keys(keys.subList(found.size(), keys.size()))));
-    return leaveLoop(session.start(call))
+    List<Bytes> asked = Json.firstKeys(keys.subList(found.size(), keys.size()));
+    ObjectNode body = Json.keys(asked).setAll(readFields);
+    return leaveLoop(session.start(new Call("/v1/multi-get?", body)))
         .thenCompose(
             result -> {
               result.get("rows").forEach(row -> found.add(Entry.of(keys.get(found.size()), row)));
@@ -199,10 +198,6 @@ public final class AsyncClient {
   private CompletableFuture<Long> count(ObjectNode write) {
     return call(
         Call.write(Call.BATCH, write), result -> kept(result, "number").get("number").asLong());
-  }
-
-  private ObjectNode withStaleness(ObjectNode read) {
-    return maxStalenessMs == null ? read : read.put("max_staleness_ms", maxStalenessMs);
   }
 
   private static JsonNode kept(JsonNode result, String field) {

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** One call with its retries. Its caller sets it up, and then the loop owns it. */
 final class Call {
-  static final String BATCH = "/v1/batch?";
+  static final String BATCH = "/v1/batch?packed&";
   static final String RENEW = "/v1/renew?";
   static final String WATCH = "/v1/watch?";
 
@@ -29,7 +29,7 @@ final class Call {
 
   boolean isWrite;
 
-  /** Without one, a write is never copied. */
+  /** A write gets it when it is first sent. */
   String idempotencyKey;
 
   long firstSent;
@@ -69,8 +69,12 @@ final class Call {
   static Call write(String target, JsonNode body) {
     var call = new Call(target, body);
     call.isWrite = true;
-    call.idempotencyKey = Json.randomHex(16);
     return call;
+  }
+
+  /** A range delete takes no idempotency key. */
+  boolean isRepeatable() {
+    return !method.equals("DELETE");
   }
 
   boolean isShared() {

@@ -2,10 +2,10 @@ package com.example.kvstore;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
+import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -17,6 +17,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -34,20 +35,21 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
   boolean hasReceived;
 
   private final Loop loop;
-  private final ByteArrayOutputStream line = new ByteArrayOutputStream();
+  private final Lines lines = new Lines();
+  private final boolean isWatch;
   private final Consumer<JsonNode> reader;
 
   /** Is told why the response has ended, unless it was closed. */
   private final Consumer<JsonNode> onEnd;
 
-  private final CompletableFuture<?> response;
+  private final Future<?> response;
 
   /** Of a watch, after its first batch. */
   private BlockingQueue<JsonNode> unread;
 
   private volatile int status;
   private volatile Flow.Subscription subscription;
-  private boolean hasDemand;
+  private boolean hasDemand = true;
   private boolean isClosed;
 
   Connection(
@@ -61,17 +63,11 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
     this.loop = store.loop;
     this.reader = reader;
     this.onEnd = onEnd;
+    isWatch = path.startsWith(Call.WATCH);
     HttpRequest.Builder request =
         HttpRequest.newBuilder(URI.create(store.url + path)).header("Sec-Kv-Client", "java/0.8.0");
     headers.forEach(request::header);
     response = send(store, request.method(method, publisherOf(body)).build());
-    response.whenCompleteAsync(
-        (ended, error) -> {
-          if (error != null) {
-            end(error);
-          }
-        },
-        loop);
   }
 
   /** Later messages wait for {@link #next}. */
@@ -102,7 +98,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
   @Override
   public void onSubscribe(Flow.Subscription given) {
     subscription = given;
-    loop.execute(this::demand);
+    given.request(isWatch ? 1 : Long.MAX_VALUE);
   }
 
   @Override
@@ -140,12 +136,25 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
         });
   }
 
-  /** A client that cannot be created, as without free file descriptors, is a failed connection. */
-  private CompletableFuture<?> send(Store store, HttpRequest request) {
+  /**
+   * A pooled thread waits, since {@code sendAsync} starts a new one for each response on a machine
+   * with up to two cores.
+   */
+  private Future<?> send(Store store, HttpRequest request) {
     try {
-      return store.http().sendAsync(request, this::subscriberOf);
+      HttpClient http = store.http();
+      return Loop.THREADS.submit(
+          () -> {
+            try {
+              http.send(request, this::subscriberOf);
+            } catch (IOException | InterruptedException | RuntimeException error) {
+              onError(error);
+            }
+          });
     } catch (RuntimeException | InternalError error) {
-      return CompletableFuture.failedFuture(new ConnectException(error.toString()));
+      // A client that cannot be created, as without free file descriptors, is a failed connection.
+      onError(new ConnectException(error.toString()));
+      return CompletableFuture.completedFuture(null);
     }
   }
 
@@ -178,17 +187,10 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
   }
 
   private void take(ByteBuffer piece) throws IOException {
-    byte[] bytes = new byte[piece.remaining()];
-    piece.get(bytes);
-    for (int start = 0, end = 0; start < bytes.length && !isClosed; start = ++end) {
-      while (end < bytes.length && bytes[end] != '\n') {
-        end++;
-      }
-      line.write(bytes, start, end - start);
-      if (end < bytes.length && line.size() > 0) {
-        JsonNode message = Json.MAPPER.readTree(line.toByteArray());
-        line.reset();
-        message = status < 300 ? message : Json.object().set("problem", message);
+    while (piece.hasRemaining() && !isClosed) {
+      JsonNode line = lines.read(piece);
+      if (line != null) {
+        JsonNode message = status < 300 ? line : Json.object().set("problem", line);
         if (unread == null) {
           reader.accept(message);
         } else {
@@ -200,7 +202,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
 
   /** A slow reader of a watch holds its store back. */
   private void demand() {
-    if (!hasDemand && (unread == null || unread.isEmpty())) {
+    if (isWatch && !hasDemand && (unread == null || unread.isEmpty())) {
       hasDemand = true;
       subscription.request(1);
     }

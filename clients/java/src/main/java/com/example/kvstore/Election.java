@@ -37,11 +37,10 @@ final class Election {
         throw new KvException(Kind.CLOSED, "the client is closed");
       }
       boolean mayPass =
-          failure instanceof KvException
-              && (((KvException) failure).isOutage()
-                  || ((KvException) failure).kind() == Kind.LOCK_LOST);
+          failure instanceof KvException known
+              && (known.isOutage() || known.kind() == Kind.LOCK_LOST);
       if (!isLost && !mayPass) {
-        throw failure instanceof Exception ? (Exception) failure : new ExecutionException(failure);
+        throw failure instanceof Exception thrown ? thrown : new ExecutionException(failure);
       }
       Loop.warn(
           "the election '" + name + "' begins again: " + (isLost ? "its lock is lost" : failure));

@@ -2,7 +2,6 @@ package com.example.kvstore;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 
 /** A key with its value. {@link #ttl} is the time that it has left, if it expires. */
@@ -20,18 +19,15 @@ public final class Entry {
   }
 
   static Optional<Entry> of(Bytes key, JsonNode row) {
-    return row.isObject()
-        ? Optional.of(
-            new Entry(
-                key,
-                Json.bytesIn(row, "value"),
-                row.path("revision").asLong(),
-                row.path("ttl_ms").asLong()))
-        : Optional.empty();
+    return of(key, row, Json.bytesIn(row, "value"));
   }
 
-  static List<Entry> listOf(JsonNode rows) {
-    return Json.stream(rows).flatMap(row -> of(Json.bytesIn(row, "key"), row).stream()).toList();
+  static Optional<Entry> of(Bytes key, JsonNode row, Bytes value) {
+    if (!row.isObject()) {
+      return Optional.empty();
+    }
+    long revision = row.path("revision").asLong();
+    return Optional.of(new Entry(key, value, revision, row.path("ttl_ms").asLong()));
   }
 
   public Bytes key() {

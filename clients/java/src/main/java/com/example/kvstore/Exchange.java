@@ -6,8 +6,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,7 +43,7 @@ final class Exchange {
   private final Session session;
   private final Site site;
   private final String token;
-  private final Set<Call> open = new LinkedHashSet<>();
+  private final List<Call> open = new ArrayList<>();
   private final List<Attempt> attempts = new ArrayList<>();
   private final Future<?> timer;
   private final long silenceMs;
@@ -81,15 +79,30 @@ final class Exchange {
     began = Loop.now();
     endOverdue();
     if (!open.isEmpty()) {
+      giveIdempotencyKeys();
       attempts.add(new Attempt(site.current));
+    }
+  }
+
+  /**
+   * One random number serves all writes of a request. None is kept for later, where a clone of the
+   * machine would use it too.
+   */
+  private void giveIdempotencyKeys() {
+    String random = null;
+    for (int index = 0; index < open.size(); index++) {
+      Call call = open.get(index);
+      if (call.isWrite && call.isRepeatable() && call.idempotencyKey == null) {
+        random = random == null ? Json.randomHex(16) : random;
+        call.idempotencyKey = random + index;
+      }
     }
   }
 
   /** Silence never ends an attempt. A copy follows when all attempts are silent. */
   private void look() {
     endOverdue();
-    boolean isCopied = !first.isWrite || first.idempotencyKey != null;
-    if (isCopied
+    if (first.isRepeatable()
         && !open.isEmpty()
         && lastStore != null
         && Loop.now() >= copyAt
@@ -105,12 +118,7 @@ final class Exchange {
   private void endOverdue() {
     for (Call call : List.copyOf(open)) {
       if (session.isOver(call) || (site.isLeft && (call.isLasting() || !call.isWrite))) {
-        Store store =
-            attempts.stream()
-                .filter(one -> one.pending.contains(call))
-                .map(one -> one.store)
-                .findFirst()
-                .orElse(null);
+        Store store = storeServing(call);
         String why =
             store == null
                 ? "it waited behind others: the cluster or the network is overloaded"
@@ -120,6 +128,16 @@ final class Exchange {
         end(call, store, () -> session.onFailure(call, Json.problem("unavailable", why)));
       }
     }
+  }
+
+  /** Null = no attempt at the call is in flight. */
+  private Store storeServing(Call call) {
+    for (Attempt attempt : attempts) {
+      if (attempt.pending.contains(call)) {
+        return attempt.store;
+      }
+    }
+    return null;
   }
 
   /** While another attempt may succeed, a failure does not count. */
@@ -132,7 +150,7 @@ final class Exchange {
         boolean isFinal =
             Json.is(problem, "kind", "wrong_value")
                 || (Json.is(problem, "retry", "never") && !call.isWrite);
-        if (isFinal || attempts.stream().noneMatch(one -> one.pending.contains(call))) {
+        if (isFinal || storeServing(call) == null) {
           end(call, store, () -> session.onFailure(call, problem));
         }
       }
@@ -155,7 +173,7 @@ final class Exchange {
   private final class Attempt {
     final Store store;
     final List<Call> calls = List.copyOf(open);
-    final Set<Call> pending = new HashSet<>(open);
+    final List<Call> pending = new ArrayList<>(open);
     final Connection connection;
     final long firstSilenceMs;
 
@@ -232,7 +250,8 @@ final class Exchange {
     }
 
     private Map<String, String> headers(boolean isCopy) {
-      Map<String, String> headers = new HashMap<>(Map.of("Kv-Cluster", site.id));
+      Map<String, String> headers = new HashMap<>();
+      headers.put("Kv-Cluster", site.id);
       if (!token.isEmpty()) {
         headers.put("Authorization", "Bearer " + token);
       }
@@ -243,24 +262,26 @@ final class Exchange {
         headers.put("Kv-Heartbeat-Ms", "1000");
       }
       if (first.idempotencyKey != null && !first.isShared()) {
-        headers.putAll(
-            Map.of("Idempotency-Key", first.idempotencyKey, "Kv-First-Sent", "" + first.firstSent));
+        headers.put("Idempotency-Key", first.idempotencyKey);
+        headers.put("Kv-First-Sent", Long.toString(first.firstSent));
       }
       return headers;
     }
 
     private byte[] sharedBody() {
       var body = new ByteArrayOutputStream(byteCount + 128 * calls.size());
+      body.writeBytes("{\"calls\":[".getBytes(UTF_8));
       for (Call call : calls) {
-        body.writeBytes((body.size() == 0 ? "{\"calls\":[" : ",").getBytes(UTF_8));
+        if (call != calls.get(0)) {
+          body.write(',');
+        }
+        // The call's object stays open for further fields.
         body.write(call.body, 0, call.body.length - 1);
-        String once =
-            ",\"idempotency_key\":\""
-                + call.idempotencyKey
-                + "\",\"first_sent\":"
-                + call.firstSent
-                + "}";
-        body.writeBytes((call.idempotencyKey == null ? "}" : once).getBytes(UTF_8));
+        if (call.idempotencyKey != null) {
+          String key = ",\"idempotency_key\":\"" + call.idempotencyKey + "\"";
+          body.writeBytes((key + ",\"first_sent\":" + call.firstSent).getBytes(UTF_8));
+        }
+        body.write('}');
       }
       body.writeBytes("]}".getBytes(UTF_8));
       return body.toByteArray();

@@ -5,26 +5,25 @@ import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Lets a number of callers in. The oldest goes first, or the newest while the oldest is short of
- * time.
+ * Limits the requests in flight, on the loop. The oldest goes first, or the newest while the oldest
+ * is short of time.
  */
 final class Gate {
-  /** It is complete when its caller has entered. */
+  private static final int LIMIT_MIN = 2;
+  private static final int LIMIT_MAX = 128;
+
+  /** It is complete when its request may be sent. */
   static final class Turn extends CompletableFuture<Void> {
     private long lateAt;
   }
 
-  volatile int count;
-  volatile double limit;
-  volatile long movedAt;
+  int count;
 
   private final Deque<Turn> waiting = new ArrayDeque<>();
+  private double limit = LIMIT_MAX;
+  private long halvedAt;
 
-  Gate(double limit) {
-    this.limit = limit;
-  }
-
-  synchronized Turn enter(long deadline, boolean isUrgent) {
+  Turn enter(long deadline, boolean isUrgent) {
     var turn = new Turn();
     turn.lateAt = (Loop.now() + deadline) / 2;
     if (isUrgent || count + 1 <= limit) {
@@ -36,7 +35,15 @@ final class Gate {
   }
 
   /** Ends the turn, or the wait for it. */
-  synchronized void leave(Turn turn) {
+  void leave(Turn turn, Exchange ended) {
+    // Rejections cost a store time too. So its pushback halves the requests, once for all that
+    // were in flight.
+    if (!ended.wasLimited) {
+      limit = Math.min(limit + 1 / limit, LIMIT_MAX);
+    } else if (ended.began > halvedAt) {
+      limit = Math.max(Math.min(limit, count) / 2, LIMIT_MIN);
+      halvedAt = Loop.now();
+    }
     if (turn.isDone()) {
       count--;
     } else {
@@ -49,7 +56,6 @@ final class Gate {
 
   private void admit(Turn turn) {
     count++;
-    movedAt = Loop.now();
     turn.complete(null);
   }
 }

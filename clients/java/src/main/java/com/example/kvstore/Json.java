@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -69,11 +71,23 @@ final class Json {
   }
 
   /** The first keys, as many as one request takes. */
-  static ObjectNode keys(List<Bytes> keys) {
+  static List<Bytes> firstKeys(List<Bytes> keys) {
     boolean isLarge = keys.stream().limit(1000).mapToLong(Bytes::length).sum() > 1 << 20;
+    return keys.subList(0, Math.min(keys.size(), isLarge ? 100 : 1000));
+  }
+
+  static ObjectNode keys(List<Bytes> keys) {
     ObjectNode json = object().put("key_encoding", "base64");
-    keys.stream().limit(isLarge ? 100 : 1000).forEach(key -> json.withArray("keys").add(key.array));
+    ArrayNode list = json.putArray("keys");
+    keys.forEach(key -> list.add(key.array));
     return json;
+  }
+
+  /** The bytes that have followed a line of a packed response. */
+  static Bytes rawOf(JsonNode message) {
+    return message.get("raw") instanceof BinaryNode raw
+        ? new Bytes(raw.binaryValue())
+        : Bytes.EMPTY;
   }
 
   static Bytes bytesIn(JsonNode message, String name) {

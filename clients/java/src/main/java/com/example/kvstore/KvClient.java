@@ -3,9 +3,9 @@ package com.example.kvstore;
 import static com.example.kvstore.KvException.ensure;
 
 import com.example.kvstore.KvException.Kind;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.URI;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,18 +26,16 @@ public final class KvClient implements AutoCloseable {
   final Session session;
   final Crowd crowd;
 
-  private final Map<Bytes, Gate> gates;
   private final AsyncClient direct;
   private final AsyncClient async;
   private final boolean ownsSession;
 
-  private KvClient(Session session, Crowd crowd, Map<Bytes, Gate> gates, Long maxStalenessMs) {
+  private KvClient(Session session, Crowd crowd, ObjectNode readFields) {
     this.session = session;
     this.crowd = crowd;
-    this.gates = gates;
-    ownsSession = maxStalenessMs == null;
-    direct = new AsyncClient(this, Runnable::run, maxStalenessMs);
-    async = new AsyncClient(this, Loop.THREADS, maxStalenessMs);
+    ownsSession = readFields.isEmpty();
+    direct = new AsyncClient(session, Runnable::run, readFields);
+    async = new AsyncClient(session, Loop.THREADS, readFields);
   }
 
   /** The seeds are addresses such as {@code 10.0.0.1:7400}, separated by commas. */
@@ -70,7 +68,8 @@ public final class KvClient implements AutoCloseable {
    * linearizable. Closing the result does nothing.
    */
   public KvClient nearest(Duration maxStaleness) {
-    return new KvClient(session, crowd, gates, maxStaleness.toMillis());
+    ObjectNode readFields = Json.object().put("max_staleness_ms", maxStaleness.toMillis());
+    return new KvClient(session, crowd, readFields);
   }
 
   public Optional<Entry> get(Bytes key) {
@@ -159,22 +158,7 @@ public final class KvClient implements AutoCloseable {
 
   /** Reads a page at a time, so it is no snapshot. */
   public Iterable<Entry> scan(Scan scan) {
-    return () ->
-        new Parts<>() {
-          private long left = scan.limit;
-          private String token;
-
-          @Override
-          List<Entry> read() {
-            if (left == 0) {
-              return null;
-            }
-            Page page = KvClient.read(scan.read(session, token, left, false));
-            token = page.token().orElse(null);
-            left = token == null ? 0 : left - page.rows().size();
-            return page.rows();
-          }
-        };
+    return () -> scan.iterator(session);
   }
 
   public Page scanPage(Scan scan, String token) {
@@ -191,7 +175,7 @@ public final class KvClient implements AutoCloseable {
    * result.
    */
   public <T> T transact(Function<Transaction, T> work) {
-    return new Runs(session, gates).run(work);
+    return Transaction.runUntilCommitted(session, work);
   }
 
   /** A transaction without a result. */
@@ -256,8 +240,8 @@ public final class KvClient implements AutoCloseable {
     return new Worker(this, queue, options, handler);
   }
 
-  private static <T> T read(CompletableFuture<T> future) {
-    if (!Loop.await(future, Long.MAX_VALUE, Loop::isInterrupted)) {
+  static <T> T read(CompletableFuture<T> future) {
+    if (!Loop.await(future)) {
       throw new KvException(Kind.INTERRUPTED, "the call was interrupted");
     }
     return Loop.join(future);
@@ -268,7 +252,7 @@ public final class KvClient implements AutoCloseable {
       throw new KvException(Kind.INTERRUPTED, "the call was interrupted");
     }
     CompletableFuture<T> future = start.get();
-    if (!Loop.await(future, Long.MAX_VALUE, Loop::isInterrupted)) {
+    if (!Loop.await(future)) {
       throw new KvException(Kind.IN_DOUBT, "the write was interrupted, and may still take effect");
     }
     return Loop.join(future);
@@ -314,11 +298,8 @@ public final class KvClient implements AutoCloseable {
     }
 
     public KvClient build() {
-      return new KvClient(
-          new Session(new LinkedHashMap<>(seeds), timeoutMs, anySite),
-          new Crowd(),
-          new HashMap<>(),
-          null);
+      var session = new Session(new LinkedHashMap<>(seeds), timeoutMs, anySite);
+      return new KvClient(session, new Crowd(), Json.object());
     }
   }
 }

@@ -183,7 +183,7 @@ public final class Lock implements AutoCloseable {
         .start(call)
         .whenComplete(
             (result, error) -> {
-              if (repeats && error instanceof KvException && ((KvException) error).isOutage()) {
+              if (repeats && error instanceof KvException known && known.isOutage()) {
                 session.loop.after(OUTAGE_MS, () -> unlock(true));
               }
             });

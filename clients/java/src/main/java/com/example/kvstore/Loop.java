@@ -1,7 +1,9 @@
 package com.example.kvstore;
 
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -11,6 +13,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -29,6 +32,11 @@ final class Loop implements Executor {
 
   private final ScheduledThreadPoolExecutor thread =
       new ScheduledThreadPoolExecutor(1, Loop::newThread);
+
+  /** Only the first task of a burst passes the lock and the heap of the timers. */
+  private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+
+  private final AtomicInteger taskCount = new AtomicInteger();
 
   /** The thread ends when it has nothing to do, so a closed client can still end its calls. */
   Loop() {
@@ -72,6 +80,18 @@ final class Loop implements Executor {
     return future.isDone();
   }
 
+  /** The same until an interrupt, which needs no timer. */
+  static boolean await(Future<?> future) {
+    try {
+      future.get();
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    } catch (ExecutionException failed) {
+      // The caller takes the failure from the future.
+    }
+    return future.isDone();
+  }
+
   static void pause(long ms, BooleanSupplier isOver) {
     await(new CompletableFuture<>(), ms, isOver);
   }
@@ -85,9 +105,8 @@ final class Loop implements Executor {
     try {
       return future.join();
     } catch (CompletionException error) {
-      if (error.getCause() instanceof KvException) {
-        throw new KvException(
-            ((KvException) error.getCause()).kind(), error.getCause().getMessage());
+      if (error.getCause() instanceof KvException cause) {
+        throw new KvException(cause.kind(), cause.getMessage());
       }
       throw error;
     }
@@ -95,7 +114,10 @@ final class Loop implements Executor {
 
   @Override
   public void execute(Runnable task) {
-    thread.execute(task);
+    tasks.add(task);
+    if (taskCount.getAndIncrement() == 0) {
+      thread.execute(this::runTasks);
+    }
   }
 
   Future<?> after(long ms, Runnable task) {
@@ -104,6 +126,21 @@ final class Loop implements Executor {
 
   Future<?> every(long ms, Runnable task) {
     return thread.scheduleWithFixedDelay(task, ms, ms, TimeUnit.MILLISECONDS);
+  }
+
+  /** Timers that are due run before the tasks that have come meanwhile. */
+  private void runTasks() {
+    int count = taskCount.get();
+    for (int done = 0; done < count; done++) {
+      try {
+        tasks.remove().run();
+      } catch (Throwable error) {
+        LOG.log(System.Logger.Level.ERROR, "a task of the client's event loop has failed", error);
+      }
+    }
+    if (taskCount.addAndGet(-count) > 0) {
+      thread.execute(this::runTasks);
+    }
   }
 
   private static Thread newThread(Runnable task) {

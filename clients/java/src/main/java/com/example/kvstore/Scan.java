@@ -4,13 +4,16 @@ import static com.example.kvstore.KvException.ensure;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.net.URLEncoder;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Base64;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
-import java.util.stream.IntStream;
 
 /** What a scan reads. Its methods change it, and return it. */
 public final class Scan {
@@ -22,6 +25,9 @@ public final class Scan {
   long limit = Long.MAX_VALUE;
   boolean isReverse;
   Bytes delimiter;
+
+  /** Null = it reads the current rows. */
+  View view;
 
   private boolean isKeysOnly;
 
@@ -60,6 +66,24 @@ public final class Scan {
     return this;
   }
 
+  Iterator<Entry> iterator(Session session) {
+    return new Parts<>() {
+      private long left = limit;
+      private String token;
+
+      @Override
+      List<Entry> read() {
+        if (left == 0) {
+          return null;
+        }
+        Page page = KvClient.read(Scan.this.read(session, token, left, false));
+        token = page.token().orElse(null);
+        left = token == null ? 0 : left - page.rows().size();
+        return page.rows();
+      }
+    };
+  }
+
   /** Reads up to so many rows after a token, in one request. */
   CompletableFuture<Page> read(Session session, String token, long rows, boolean looksAhead) {
     String form =
@@ -71,28 +95,26 @@ public final class Scan {
             + (isReverse ? "&reverse" : "")
             + (isKeysOnly ? "&keys_only" : "")
             + (looksAhead ? "&look_ahead" : "")
+            + (view == null ? "" : "&view=" + URLEncoder.encode(view.handle(), UTF_8))
             + (token == null ? "" : Json.form("continuation", Bytes.of(token)));
     return session.start(new Call("/v1/scan?", form.getBytes(UTF_8))).thenApply(Scan::unpack);
   }
 
   private static Page unpack(JsonNode page) {
-    JsonNode packed = page.get("packed");
-    byte[] bytes = Base64.getDecoder().decode(packed.get("bytes").asText());
-    JsonNode ends = packed.get("ends");
-    Function<Integer, Bytes> part =
-        index ->
-            new Bytes(
-                Arrays.copyOfRange(bytes, ends.path(index - 1).asInt(), ends.get(index).asInt()));
-    List<Entry> rows =
-        IntStream.range(0, ends.size() / 2)
-            .mapToObj(
-                row ->
-                    new Entry(
-                        part.apply(2 * row),
-                        part.apply(2 * row + 1),
-                        packed.get("revisions").get(row).asLong(),
-                        packed.get("ttls_ms").get(row).asLong()))
-            .toList();
-    return new Page(rows, page.get("continuation").textValue());
+    byte[] raw = Json.rawOf(page).array;
+    ByteBuffer records = ByteBuffer.wrap(raw).order(ByteOrder.LITTLE_ENDIAN);
+    List<Entry> rows = new ArrayList<>();
+    for (int left = page.get("count").asInt(); left > 0; left--) {
+      int keyStart = records.getInt();
+      int valueStart = records.getInt();
+      int end = records.getInt();
+      long revision = records.getLong();
+      long ttlMs = records.getLong();
+      Objects.checkFromToIndex(valueStart, end, raw.length);
+      var key = new Bytes(Arrays.copyOfRange(raw, keyStart, valueStart));
+      var value = new Bytes(Arrays.copyOfRange(raw, valueStart, end));
+      rows.add(new Entry(key, value, revision, ttlMs));
+    }
+    return new Page(Collections.unmodifiableList(rows), page.get("continuation").textValue());
   }
 }

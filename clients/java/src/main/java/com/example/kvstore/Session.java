@@ -4,7 +4,6 @@ import com.example.kvstore.KvException.Kind;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.net.URI;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -15,8 +14,8 @@ import java.util.stream.Collectors;
  * loop.
  */
 final class Session {
-  private static final int REQUESTS_MIN = 2;
-  private static final int REQUESTS_MAX = 128;
+  /** What the calls of a shared request have in common. */
+  private record Subject(String target, Site site, String token) {}
 
   // A shared request waits so long for each one in flight. So calls to an unavailable region take
   // few connections.
@@ -30,9 +29,8 @@ final class Session {
   final long timeoutMs;
   volatile boolean isClosed;
 
-  private final Gate requests = new Gate(REQUESTS_MAX);
-  private final Map<List<Object>, Exchange> gathering = new HashMap<>();
-  private long halvedAt;
+  private final Gate requests = new Gate();
+  private final Map<Subject, Exchange> gathering = new HashMap<>();
   private int lastCallCount;
   private volatile long clockOffsetMs;
 
@@ -64,8 +62,11 @@ final class Session {
     return Loop.join(call.result);
   }
 
+  /** Blocks. An interrupt cancels the call. */
   JsonNode run(Call call) {
-    return run(call, Loop::isInterrupted);
+    call.isCancelled = Loop.isInterrupted();
+    call.isCancelled = !Loop.await(start(call));
+    return Loop.join(call.result);
   }
 
   boolean isOver(Call call) {
@@ -80,14 +81,14 @@ final class Session {
       sites.survey();
     }
     if (call.isInDoubt && !Json.is(problem, "kind", "wrong_value")) {
-      if (isFinal || isNotPrimary || call.idempotencyKey == null) {
+      if (isFinal || isNotPrimary || !call.isRepeatable()) {
         giveUp(call);
         return;
       }
     } else if (Json.is(problem, "kind", "first_sent")) {
       call.firstSent = problem.path("cluster_unix_ms").asLong();
       clockOffsetMs = call.firstSent - System.currentTimeMillis();
-      call.idempotencyKey = Json.randomHex(16);
+      call.idempotencyKey = null;
     } else if (isFinal || (isNotPrimary && sites.anySite)) {
       KvException error = KvException.of(problem);
       if (error.kind() != Kind.DENIED
@@ -149,11 +150,10 @@ final class Session {
     KvException error;
     if (call.isInDoubt) {
       error = new KvException(Kind.IN_DOUBT, "the write may have taken effect: " + why);
-    } else if (isClosed || call.isCancelled) {
-      error =
-          isClosed
-              ? new KvException(Kind.CLOSED, "the client is closed")
-              : new KvException(Kind.INTERRUPTED, "the call was interrupted");
+    } else if (isClosed) {
+      error = new KvException(Kind.CLOSED, "the client is closed");
+    } else if (call.isCancelled) {
+      error = new KvException(Kind.INTERRUPTED, "the call was interrupted");
     } else {
       error =
           new KvException(
@@ -164,7 +164,7 @@ final class Session {
   }
 
   private void submit(Call call) {
-    List<Object> subject = List.of(call.target, call.site, call.token);
+    var subject = new Subject(call.target, call.site, call.token);
     Exchange earlier = gathering.get(subject);
     if (earlier != null && earlier.hasRoomFor(call)) {
       earlier.join(call);
@@ -201,7 +201,7 @@ final class Session {
     }
   }
 
-  private void send(Exchange exchange, List<Object> subject) {
+  private void send(Exchange exchange, Subject subject) {
     Gate.Turn turn = requests.enter(exchange.first.deadline, exchange.first.isUrgent);
     turn.thenRun(
         () -> {
@@ -210,16 +210,8 @@ final class Session {
         });
     exchange.ended.thenRunAsync(
         () -> {
-          // Rejections cost a store time too. So its pushback halves the requests, once for all
-          // that were in flight.
-          if (!exchange.wasLimited) {
-            requests.limit = Math.min(requests.limit + 1 / requests.limit, REQUESTS_MAX);
-          } else if (exchange.began > halvedAt) {
-            requests.limit = Math.max(Math.min(requests.limit, requests.count) / 2, REQUESTS_MIN);
-            halvedAt = Loop.now();
-          }
           gathering.remove(subject, exchange);
-          requests.leave(turn);
+          requests.leave(turn, exchange);
           lastCallCount = exchange.callCount;
           gathering.values().forEach(this::sendIfGathered);
         },

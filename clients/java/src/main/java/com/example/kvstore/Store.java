@@ -56,7 +56,9 @@ final class Store {
         }
         builder.sslContext(credentials.tls).sslParameters(parameters);
       }
-      http = builder.connectTimeout(CONNECT_TIME).executor(Loop.THREADS).build();
+      // Without TLS, the JDK's selector thread has little to do but pass bytes on to the loop.
+      builder.executor(credentials.tls == null ? Runnable::run : Loop.THREADS);
+      http = builder.connectTimeout(CONNECT_TIME).build();
       createdAt = Loop.now();
     }
     return http;

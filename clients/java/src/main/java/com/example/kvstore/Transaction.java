@@ -6,23 +6,22 @@ import com.example.kvstore.KvException.Kind;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.math.BigInteger;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** One run of a transaction's function. Its writes are buffered, and its reads see them. */
 public final class Transaction {
-  private final Runs runs;
-  private final Map<Bytes, Optional<Entry>> rows = new HashMap<>();
+  private final Session session;
   private final NavigableMap<Bytes, List<ObjectNode>> writes = new TreeMap<>();
   private final Set<Lock> locks = new HashSet<>();
   private final List<ObjectNode> jobOperations = new ArrayList<>();
@@ -31,11 +30,47 @@ public final class Transaction {
   /** No other site can check its proofs (Site law). */
   private Site site;
 
-  private boolean hasScanned;
+  /** From the second run on, it reserves the keys of the run before. */
+  private String turn;
+
+  /** Only a single read of a single key is consistent without a commit. */
+  private boolean needsCheck;
+
   private boolean hasEnded;
 
-  Transaction(Runs runs) {
-    this.runs = runs;
+  private Transaction(Session session, String turn) {
+    this.session = session;
+    this.turn = turn;
+  }
+
+  /** Runs the function until a run of it commits. */
+  static <T> T runUntilCommitted(Session session, Function<Transaction, T> work) {
+    long deadline = Loop.now() + session.timeoutMs;
+    String turn = null;
+    for (int count = 1; ; count++) {
+      var tx = new Transaction(session, turn);
+      T result = null;
+      boolean hasReturned = false;
+      try {
+        result = work.apply(tx);
+        ensure(
+            !(result instanceof Future || result instanceof Stream),
+            "a transaction's function returns no future or stream: finish its work first");
+        hasReturned = true;
+      } catch (Throwable error) {
+        if (tx.abort(error)) {
+          throw error;
+        }
+      }
+      if (hasReturned && tx.commit()) {
+        return result;
+      }
+      turn = tx.turn;
+      Loop.pause(count > 1 ? Loop.backOffMs(count - 2) : 0, Loop::isInterrupted);
+      if (Loop.now() >= deadline) {
+        throw new KvException(Kind.CONFLICT, "the transaction conflicted " + count + " times");
+      }
+    }
   }
 
   public Optional<Entry> get(Bytes key) {
@@ -53,19 +88,15 @@ public final class Transaction {
   /** Reads in one round trip. A row that the transaction has written has the revision 0. */
   public synchronized List<Optional<Entry>> multiGet(List<Bytes> keys) {
     checkOpen();
-    List<Bytes> unread =
-        keys.stream()
-            .distinct()
-            .filter(key -> !rows.containsKey(key) && !isOverwritten(key))
-            .toList();
-    for (int done = 0; done < unread.size(); ) {
-      for (JsonNode row : read(Json.keys(unread.subList(done, unread.size()))).get("rows")) {
-        rows.put(unread.get(done), Entry.of(unread.get(done++), row));
+    List<Optional<Entry>> found = new ArrayList<>();
+    while (found.size() < keys.size()) {
+      List<Bytes> asked = Json.firstKeys(keys.subList(found.size(), keys.size()));
+      needsCheck = !proofs.isEmpty() || keys.size() > 1;
+      for (JsonNode row : read(Json.keys(asked), new HashSet<>(asked)).get("rows")) {
+        found.add(Entry.of(keys.get(found.size()), row));
       }
     }
-    return keys.stream()
-        .map(key -> afterWrites(key, rows.getOrDefault(key, Optional.empty())))
-        .toList();
+    return found;
   }
 
   public List<Entry> scan(Range range) {
@@ -79,31 +110,17 @@ public final class Transaction {
   public synchronized List<Entry> scan(Scan scan) {
     checkOpen();
     ensure(scan.delimiter == null, "a transaction's scan takes no delimiter");
-    if (scan.limit == 0) {
-      return List.of();
+    ObjectNode range = scan.range.toJson().put("reverse", scan.isReverse);
+    if (scan.limit != Long.MAX_VALUE) {
+      range.put("limit", scan.limit);
     }
-    List<Bytes> own =
+    ObjectNode body = Json.object();
+    body.putArray("ranges").add(range);
+    List<Bytes> written =
         writes.tailMap(scan.range.start).keySet().stream().takeWhile(scan.range::contains).toList();
-    long deletedCount =
-        own.stream()
-            .map(writes::get)
-            .filter(list -> Json.is(list.get(list.size() - 1), "op", "delete"))
-            .count();
-    ObjectNode asked = Json.object();
-    asked
-        .withArray("ranges")
-        .add(
-            scan.range
-                .toJson()
-                .put("reverse", scan.isReverse)
-                .put("limit", scan.limit == Long.MAX_VALUE ? null : scan.limit + deletedCount));
-    hasScanned = true;
-    NavigableMap<Bytes, Optional<Entry>> found = new TreeMap<>();
-    Entry.listOf(read(asked).get("ranges").get(0).get("rows"))
-        .forEach(row -> found.put(row.key(), Optional.of(row)));
-    own.forEach(key -> found.put(key, afterWrites(key, found.getOrDefault(key, Optional.empty()))));
-    return (scan.isReverse ? found.descendingMap() : found)
-        .values().stream().flatMap(Optional::stream).limit(scan.limit).toList();
+    needsCheck = true;
+    JsonNode rows = read(body, written).get("ranges").get(0).get("rows");
+    return Json.stream(rows).map(row -> Entry.of(Json.bytesIn(row, "key"), row).get()).toList();
   }
 
   public void put(String key, String value) {
@@ -167,11 +184,8 @@ public final class Transaction {
   }
 
   /** False = a conflict. */
-  synchronized boolean commit() {
+  private synchronized boolean commit() {
     hasEnded = true;
-    if (runs.waitForOthers(writes.keySet().stream().filter(rows::containsKey).toList())) {
-      return false;
-    }
     List<ObjectNode> operations = new ArrayList<>();
     for (Lock lock : locks) {
       if (lock.lease.site.isLeft) {
@@ -186,26 +200,26 @@ public final class Transaction {
   }
 
   /** False = a conflict: the function may have failed on reads from different moments. */
-  synchronized boolean abort(Throwable error) {
+  private synchronized boolean abort(Throwable error) {
     hasEnded = true;
-    Kind kind = error instanceof KvException ? ((KvException) error).kind() : Kind.INVALID;
+    Kind kind = error instanceof KvException known ? known.kind() : Kind.INVALID;
+    if (kind != Kind.INVALID && kind != Kind.WRONG_VALUE) {
+      return kind != Kind.CONFLICT;
+    }
     try {
-      return kind == Kind.INVALID || kind == Kind.WRONG_VALUE
-          ? send(List.of())
-          : kind != Kind.CONFLICT;
+      return send(List.of());
     } catch (KvException unchecked) {
       return true;
     }
   }
 
   private boolean send(List<ObjectNode> operations) {
-    String turn = runs.turn;
-    runs.turn = null;
-    if (operations.isEmpty() && turn == null && !hasScanned && rows.size() <= 1) {
+    if (operations.isEmpty() && turn == null && !needsCheck) {
       return true;
     }
     ObjectNode body = Json.object().put("turn", turn).set("proofs", proofs);
-    body.withArray("operations").addAll(operations);
+    body.putArray("operations").addAll(operations);
+    turn = null;
     Call call =
         operations.isEmpty() ? new Call("/v1/transact?", body) : Call.write("/v1/transact?", body);
     JsonNode problem;
@@ -218,26 +232,32 @@ public final class Transaction {
       return false;
     }
     if (Json.is(problem, "kind", "condition_failed")) {
-      List<Bytes> failed =
-          Json.stream(problem.path("failed")).map(one -> Json.bytesIn(one, "key")).toList();
-      throw locks.stream()
-          .filter(lock -> failed.contains(lock.name))
-          .findAny()
-          .map(
-              lock ->
-                  new KvException(
-                      Kind.LOCK_LOST, "the lock '" + lock.name + "' has expired or was released"))
-          .orElse(
-              new KvException(
-                  Kind.CLAIM_LOST, "the job is completed already, or its claim has expired"));
+      throw whyFailed(problem);
     }
-    runs.turn = problem.path("turn").textValue();
+    turn = problem.path("turn").textValue();
     return problem.isMissingNode();
   }
 
-  private JsonNode read(ObjectNode fields) {
-    JsonNode read = run(new Call("/v1/read?", fields.put("turn", runs.turn)));
-    runs.turn = read.path("turn").textValue();
+  private KvException whyFailed(JsonNode problem) {
+    for (JsonNode failed : problem.path("failed")) {
+      Bytes key = Json.bytesIn(failed, "key");
+      if (locks.stream().anyMatch(lock -> lock.name.equals(key))) {
+        return new KvException(
+            Kind.LOCK_LOST, "the lock '" + key + "' has expired or was released");
+      }
+    }
+    return new KvException(
+        Kind.CLAIM_LOST, "the job is completed already, or its claim has expired");
+  }
+
+  /** The store applies the buffered writes of the keys to the rows that it returns. */
+  private JsonNode read(ObjectNode body, Iterable<Bytes> keys) {
+    ArrayNode operations = body.putArray("operations");
+    for (Bytes key : keys) {
+      operations.addAll(writes.getOrDefault(key, List.of()));
+    }
+    JsonNode read = run(new Call("/v1/read?", body.put("turn", turn)));
+    turn = read.path("turn").textValue();
     proofs.add(read.get("proof"));
     return read;
   }
@@ -245,7 +265,7 @@ public final class Transaction {
   private JsonNode run(Call call) {
     call.isUrgent = !proofs.isEmpty();
     call.onlySite = site;
-    JsonNode result = runs.session.run(call);
+    JsonNode result = session.run(call);
     site = call.site;
     return result;
   }
@@ -256,34 +276,6 @@ public final class Transaction {
       writes.remove(key);
     }
     writes.computeIfAbsent(key, unused -> new ArrayList<>()).add(write);
-  }
-
-  private boolean isOverwritten(Bytes key) {
-    return writes.containsKey(key)
-        && Set.of("put", "delete").contains(writes.get(key).get(0).get("op").asText());
-  }
-
-  private Optional<Entry> afterWrites(Bytes key, Optional<Entry> stored) {
-    Optional<Entry> row = stored;
-    for (ObjectNode write : writes.getOrDefault(key, List.of())) {
-      Bytes value =
-          switch (write.get("op").asText()) {
-            case "put" -> Json.bytesIn(write, "value");
-            case "append" ->
-                row.map(Entry::value).orElse(Bytes.EMPTY).plus(Json.bytesIn(write, "value").array);
-            case "add" -> sum(key, row.map(Entry::text).orElse("0"), write.get("by").asLong());
-            default -> null;
-          };
-      row = Optional.ofNullable(value).map(bytes -> new Entry(key, bytes, 0, 0));
-    }
-    return row;
-  }
-
-  private static Bytes sum(Bytes key, String digits, long by) {
-    if (!digits.matches("[-+]?[0-9]{1,20}")) {
-      throw new KvException(Kind.WRONG_VALUE, "the value of '" + key + "' is not an integer");
-    }
-    return Bytes.of(new BigInteger(digits).add(BigInteger.valueOf(by)).toString());
   }
 
   private void checkOpen() {

@@ -3,12 +3,8 @@ package com.example.kvstore;
 import static com.example.kvstore.KvException.ensure;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeSet;
 import java.util.concurrent.Future;
 
 /** A snapshot read of a range. */
@@ -17,18 +13,21 @@ public final class View implements AutoCloseable {
   private static final long KEEP_MS = 5000;
 
   private final Session session;
-  private final JsonNode opened;
+  private final String handle;
+  private final String cursor;
   private volatile boolean isClosed;
 
   View(Session session, Range range) {
     this.session = session;
-    opened = session.run(new Call("/v1/views/open?", range.toJson()));
+    JsonNode opened = session.run(new Call("/v1/views/open?", range.toJson()));
+    handle = opened.get("view").asText();
+    cursor = opened.get("cursor").asText();
     session.loop.after(KEEP_MS, this::keep);
   }
 
   /** A watch that is given it delivers the changes after the view. */
   public String cursor() {
-    return opened.get("cursor").asText();
+    return cursor;
   }
 
   public Optional<Entry> get(Bytes key) {
@@ -36,36 +35,14 @@ public final class View implements AutoCloseable {
   }
 
   public List<Optional<Entry>> multiGet(List<Bytes> keys) {
-    Map<Bytes, Entry> found = new HashMap<>();
-    for (List<Bytes> left = List.copyOf(new TreeSet<>(keys)); !left.isEmpty(); ) {
-      ObjectNode asked = Json.keys(left);
-      JsonNode page = read(asked);
-      Entry.listOf(page.get("rows")).forEach(row -> found.put(row.key(), row));
-      left =
-          page.has("next")
-              ? left.stream()
-                  .filter(Range.startingAt(Json.bytesIn(page, "next"))::contains)
-                  .toList()
-              : left.subList(asked.get("keys").size(), left.size());
-    }
-    return keys.stream().map(key -> Optional.ofNullable(found.get(key))).toList();
+    var reader = new AsyncClient(session, Runnable::run, Json.object().put("view", handle()));
+    return KvClient.read(reader.multiGet(keys));
   }
 
   public Iterable<Entry> scan(Range range) {
-    return () ->
-        new Parts<>() {
-          private Range left = range;
-
-          @Override
-          List<Entry> read() {
-            if (left == null) {
-              return null;
-            }
-            JsonNode page = View.this.read(left.toJson());
-            left = page.has("next") ? Range.between(Json.bytesIn(page, "next"), range.end) : null;
-            return Entry.listOf(page.get("rows"));
-          }
-        };
+    Scan scan = Scan.of(range);
+    scan.view = this;
+    return () -> scan.iterator(session);
   }
 
   @Override
@@ -74,9 +51,10 @@ public final class View implements AutoCloseable {
     Loop.await(tell("close"), 1000, Loop::isInterrupted);
   }
 
-  private JsonNode read(ObjectNode fields) {
+  /** For a read. */
+  String handle() {
     ensure(!isClosed, "the view is closed");
-    return session.run(new Call("/v1/views/read?", fields.set("view", opened.get("view"))));
+    return handle;
   }
 
   private void keep() {
@@ -88,9 +66,7 @@ public final class View implements AutoCloseable {
 
   /** If it fails, the view expires by itself, and its next read says so. */
   private Future<?> tell(String what) {
-    var call =
-        new Call(
-            "/v1/views/" + what + "?", Json.object().<JsonNode>set("view", opened.get("view")));
+    var call = new Call("/v1/views/" + what + "?", Json.object().put("view", handle));
     call.isUrgent = true;
     call.timeoutMs = KEEP_MS;
     return session.start(call);

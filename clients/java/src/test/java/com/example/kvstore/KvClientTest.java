@@ -8,9 +8,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.example.kvstore.KvException.Kind;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -110,6 +114,120 @@ final class KvClientTest {
   }
 
   @Test
+  void transactionReadsItsOwnWrites() {
+    List.of("a", "b", "c", "d").forEach(last -> kv.put(name + last, "1"));
+    kv.run(
+        tx -> {
+          tx.delete(name + "a");
+          tx.add(name + "b", 2);
+          tx.append(Bytes.of(name + "b"), Bytes.of("0"));
+          tx.delete(name + "d");
+          tx.put(name + "e", "dropped");
+          tx.put(name + "e", "new");
+          Bytes sum = Bytes.of(name + "b");
+          assertEquals(Optional.empty(), tx.getText(name + "a"));
+          assertEquals(0, tx.get(sum).orElseThrow().revision());
+          assertEquals("30", tx.multiGet(List.of(sum, sum)).get(1).orElseThrow().text());
+          assertEquals(List.of("30", "1", "new"), textsOf(tx.scan(Range.prefix(name))));
+          assertEquals(List.of("30", "1"), textsOf(tx.scan(Scan.prefix(name).limit(2))));
+          assertEquals(List.of("new", "1"), textsOf(tx.scan(Scan.prefix(name).reverse().limit(2))));
+          assertEquals(List.of(), tx.scan(Scan.prefix(name).limit(0)));
+        });
+    assertEquals(List.of("30", "1", "new"), textsOf(kv.scan(Scan.prefix(name))));
+  }
+
+  @Test
+  void readAfterAnAddToTextFails() {
+    kv.put(name, "text");
+    kv.run(
+        tx -> {
+          tx.add(name, 1);
+          List<Executable> reads = List.of(() -> tx.get(key), () -> tx.scan(Range.prefix(name)));
+          for (Executable read : reads) {
+            assertEquals(Kind.WRONG_VALUE, assertThrows(KvException.class, read).kind());
+          }
+          tx.delete(name);
+        });
+  }
+
+  @Test
+  void keyThatChangesBetweenTwoReadsCausesAnotherRun() {
+    var runCount = new AtomicInteger();
+    boolean isSame =
+        kv.transact(
+            tx -> {
+              Optional<String> first = tx.getText(name);
+              if (runCount.incrementAndGet() == 1) {
+                kv.put(name, "");
+              }
+              return first.equals(tx.getText(name));
+            });
+    assertTrue(isSame);
+  }
+
+  @Test
+  void concurrentUpdatesOfOneKeyAllCommitOnce() {
+    kv.put(name, "0");
+    List<CompletableFuture<?>> updates = new ArrayList<>();
+    for (int count = 0; count < 32; count++) {
+      updates.add(kv.async().add(key, 1, Ttl.NONE));
+      updates.add(
+          kv.async()
+              .transact(
+                  tx -> {
+                    tx.put(name, "" + (Long.parseLong(tx.getText(name).orElseThrow()) + 1));
+                    return null;
+                  }));
+    }
+    updates.forEach(CompletableFuture::join);
+    assertEquals("64", kv.getText(name).orElseThrow());
+  }
+
+  @Test
+  void viewReadsManyPagesAndUnsortedKeys() {
+    List<Bytes> keys = new ArrayList<>();
+    IntStream.range(1000, 3500).forEach(number -> keys.add(Bytes.of(name + number)));
+    byte[] filler = new byte[1000];
+    kv.run(tx -> keys.forEach(one -> tx.put(one, one.plus(filler))));
+    View view = kv.view(Range.prefix(name));
+    try (view) {
+      kv.deleteRange(Range.prefix(name));
+      assertEquals(
+          keys.stream().map(one -> one.plus(filler).toString()).toList(),
+          textsOf(view.scan(Range.all())));
+      Collections.shuffle(keys, new Random(1));
+      assertEquals(
+          keys.stream().map(one -> one.plus(filler)).toList(),
+          view.multiGet(keys).stream().map(row -> row.orElseThrow().value()).toList());
+      assertEquals(Optional.empty(), view.get(key));
+    }
+    assertEquals(Kind.INVALID, assertThrows(KvException.class, () -> view.get(key)).kind());
+  }
+
+  @Test
+  void emptyMultilineAndLargeValuesComeBackWhole() {
+    byte[] large = new byte[1 << 20];
+    new Random(1).nextBytes(large);
+    List<Bytes> values =
+        List.of(Bytes.of(""), Bytes.of("\n{\"raw\":1}\n\n"), Bytes.of(large), Bytes.of("\n"));
+    for (int index = 0; index < values.size(); index++) {
+      kv.put(key.plus((byte) index), values.get(index), Ttl.of(Duration.ofHours(1)));
+    }
+    var gets =
+        IntStream.range(0, values.size())
+            .mapToObj(index -> kv.async().get(key.plus((byte) index)))
+            .toList();
+    List<Entry> scanned = kv.scanPage(Scan.prefix(name), null).rows();
+    assertEquals(values, scanned.stream().map(Entry::value).toList());
+    for (int index = 0; index < values.size(); index++) {
+      Entry row = gets.get(index).join().orElseThrow();
+      assertEquals(values.get(index), row.value());
+      assertEquals(row.revision(), scanned.get(index).revision());
+      assertTrue(scanned.get(index).ttl().orElseThrow().toMinutes() > 50);
+    }
+  }
+
+  @Test
   void callbacksOfFuturesMayBlockAlsoAfterAFailure() {
     kv.put(name, "text");
     assertEquals(
@@ -184,5 +302,9 @@ final class KvClientTest {
     }
     assertEquals(List.of(1, 2, 3), attempts);
     assertEquals("3", kv.getText(name).orElseThrow());
+  }
+
+  private static List<String> textsOf(Iterable<Entry> rows) {
+    return StreamSupport.stream(rows.spliterator(), false).map(Entry::text).toList();
   }
 }
