@@ -3,15 +3,14 @@ import { ensure, KvError } from "./errors.js";
 import type { Handler } from "./job.js";
 import { Holder, type Lock, type LockOptions } from "./lock.js";
 import { type EnqueueOptions, newJob } from "./queue.js";
-import { type Page, SCAN_OPTIONS, type ScanOptions, scan } from "./scan.js";
+import { multiGet, type Page, SCAN_OPTIONS, type ScanOptions, scan } from "./scan.js";
 import { type CallOptions, type ClientOptions, Session } from "./session.js";
-import { Runs, type Transaction } from "./transaction.js";
+import { type Transaction, transact } from "./transaction.js";
 import {
   checkOptions,
   type Data,
   Entry,
   type Keys,
-  keysFields,
   operation,
   type PutOptions,
   Range,
@@ -20,7 +19,6 @@ import {
   toDigits,
   toEntry,
   toJson,
-  toKeys,
   toMs,
   toRange,
   ttlField,
@@ -60,10 +58,9 @@ export class Client implements Disposable {
   /** Returns undefined if the key is absent. */
   async get(key: Data, options: GetOptions = {}): Promise<Entry | undefined> {
     const own = Buffer.from(toBytes(key));
-    const { row } = await this.#session.call(BATCH, operation("get", own, staleness(options)), {
-      signal: options.signal,
-    });
-    return row ? toEntry(row, own) : undefined;
+    const get = operation("get", own, staleness(options));
+    const { row, bytes } = await this.#session.call(BATCH, get, { signal: options.signal });
+    return row ? toEntry(row, own, bytes) : undefined;
   }
 
   async getText(key: Data, options?: GetOptions): Promise<string | undefined> {
@@ -82,13 +79,7 @@ export class Client implements Disposable {
 
   /** Returns the rows in the order of the keys. Use a transaction to read them at one point in time. */
   async multiGet(keys: readonly Data[], options: GetOptions = {}): Promise<(Entry | undefined)[]> {
-    const [wanted, found] = [toKeys(keys), [] as (Entry | undefined)[]];
-    while (found.length < wanted.length) {
-      const body = { ...keysFields(wanted, found.length), ...staleness(options) };
-      const { rows } = await this.#session.call({ target: "/v1/multi-get?" }, body, { signal: options.signal });
-      for (const row of rows) found.push(row ? toEntry(row, wanted[found.length]) : undefined);
-    }
-    return found;
+    return multiGet(this.#session, keys, staleness(options), options);
   }
 
   /** Returns the key's new revision. */
@@ -171,15 +162,11 @@ export class Client implements Disposable {
   /** Returns up to `limit` rows, by default 100, which follow the token of the previous page. */
   async scanPage(keys: Keys, options: ScanOptions & { token?: string } = {}): Promise<Page> {
     checkOptions(options, ...SCAN_OPTIONS, "token");
-    const [limit, page] = [options.limit ?? 100, { rows: [] } as Page];
+    const { limit = 100, token } = options;
     ensure(limit >= 1, `a page has 1 row or more, not ${limit}`);
-    for await (const part of scan(
-      this.#session,
-      keys,
-      { ...options, limit },
-      { token: options.token, looksAhead: true },
-    )) {
-      [page.rows, page.token] = [page.rows.concat(part.rows), part.token];
+    let page: Page = { rows: [] };
+    for await (const part of scan(this.#session, keys, { ...options, limit }, { token, looksAhead: true })) {
+      page = { rows: page.rows.concat(part.rows), token: part.token };
     }
     return page;
   }
@@ -192,7 +179,7 @@ export class Client implements Disposable {
 
   /** Runs the function as a serializable transaction, again after each conflict, and returns its result. */
   transact<T>(work: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
-    return new Runs(this.#session, options?.signal).run(work);
+    return transact(this.#session, work, options?.signal);
   }
 
   /** Yields the rows of a range and then its changes, until the signal aborts. It starts with the first iteration. */
@@ -208,6 +195,7 @@ export class Client implements Disposable {
   /**
    * Runs the function in one process at a time, until it returns as the leader or the options' signal aborts.
    * Its own signal also aborts when the leadership is lost. Then the process stands for election again.
+   * It fails as `closed` if the client is closed.
    */
   lead(
     name: Data,

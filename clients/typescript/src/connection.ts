@@ -2,6 +2,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { isIP } from "node:net";
 import type { Identity } from "./credentials.js";
+import { Lines } from "./lines.js";
 import { now } from "./waiting.js";
 import type { Message, Problem, Report } from "./wire.js";
 
@@ -93,15 +94,12 @@ export class Connection {
     if (status !== 204 && !response.headers["content-type"]?.includes("json")) {
       throw new Error(`the response has the status ${status}, and is not JSON`);
     }
-    let rest = "";
-    for await (const piece of response.setEncoding("utf8")) {
+    const lines = new Lines();
+    for await (const piece of response) {
       this.movedAt = now();
       this.hasReceived = true;
-      const lines: string[] = piece.split("\n");
-      lines[0] = rest + lines[0];
-      rest = lines.pop() ?? "";
-      for (const line of lines) {
-        if (line) yield status < 300 ? JSON.parse(line) : ({ problem: JSON.parse(line) } as Message);
+      for (const line of lines.read(piece)) {
+        yield status < 300 ? line : ({ problem: line as unknown } as Message);
       }
     }
     if (status === 204) yield {} as Message;

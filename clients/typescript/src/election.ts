@@ -1,4 +1,4 @@
-import { hasKind, isOutage } from "./errors.js";
+import { hasKind, isOutage, KvError } from "./errors.js";
 import { Holder, type Lock, type LockOptions, OUTAGE_MS } from "./lock.js";
 import type { Session } from "./session.js";
 import type { Data } from "./values.js";
@@ -19,12 +19,13 @@ export async function lead(
       await work(lock, AbortSignal.any([lock.signal, stop]));
       if (!lock.lease.isLost) return;
     } catch (error) {
-      if (stop.aborted || session.isClosed) return;
+      if (stop.aborted) return;
+      if (session.isClosed) throw new KvError("closed", "the client is closed", { cause: error });
       if (!isOutage(error) && !hasKind(error, "lock_lost") && !lock?.lease.isLost) throw error;
       session.log(`the election '${name}' begins again: ${error}`);
     } finally {
       await lock?.release();
     }
-    await pause(OUTAGE_MS, () => stop.aborted);
+    await pause(OUTAGE_MS, () => stop.aborted || session.isClosed);
   }
 }

@@ -122,7 +122,8 @@ export class Exchange {
   #start(store: Store): void {
     const [{ route, waitUntil, idempotency }, calls] = [this.first, [...this.#open.keys()]];
     const isCopy = this.#attempts.length > 0;
-    const headers = { ...this.headers, ...((isCopy || route.isLasting) && { "Kv-Heartbeat-Ms": "1000" }) };
+    const headers = { ...this.headers };
+    if (isCopy || route.isLasting || route.hasHeartbeats) headers["Kv-Heartbeat-Ms"] = "1000";
     if (idempotency && !route.isShared) {
       Object.assign(headers, { "Idempotency-Key": idempotency.key, "Kv-First-Sent": `${idempotency.firstSent}` });
     }

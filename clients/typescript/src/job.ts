@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { hasKind, isOutage, KvError } from "./errors.js";
 import { Lease, readClocks } from "./lease.js";
-import { Runs, type Transaction } from "./transaction.js";
+import { type Transaction, transact } from "./transaction.js";
 import { Latch, now } from "./waiting.js";
 import { BATCH, bytesIn, type Fields, type Message } from "./wire.js";
 import type { Slot, Worker } from "./worker.js";
@@ -150,7 +150,7 @@ export class Attempt {
     for (let doubt: unknown; ; ) {
       try {
         lease.isEnding = true;
-        const result = await new Runs(this.worker.session).run((tx) => {
+        const result = await transact(this.worker.session, (tx) => {
           tx.addJobOperation({ op: "complete", job: this.handle });
           return work(tx);
         });

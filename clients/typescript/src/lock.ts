@@ -5,7 +5,7 @@ import type { Call } from "./exchange.js";
 import { Lease, msLeft, readClocks } from "./lease.js";
 import type { CallOptions, Session } from "./session.js";
 import { base64, checkOptions, type Data, toBytes, toMs, toText } from "./values.js";
-import { now, pause } from "./waiting.js";
+import { Latch, now, pause } from "./waiting.js";
 import { type Fields, type Message, RENEW, type Route } from "./wire.js";
 
 export interface LockOptions extends CallOptions {
@@ -25,6 +25,9 @@ const ACQUIRE: Route = { target: "/v1/acquire?", isLasting: true };
 const FIRST_POLL_MS = 1000;
 const POLL_MS = 30_000;
 export const OUTAGE_MS = 500;
+
+// A caller that gives up waits so long for its clean-up, which then continues in the background.
+const CLEAN_UP_MS = 1000;
 
 /** A lock that is held, and renewed in the background. */
 export class Lock implements AsyncDisposable {
@@ -95,14 +98,20 @@ export class Holder {
       return await this.#pollUntilHeld();
     } catch (error) {
       if (this.#openPoll || this.#ticket) {
-        // The last poll is sent again without a wait. That ends its ticket, and no copy takes the lock after it.
-        const last = this.#newPoll(0, false, undefined);
-        last.idempotency = (this.#openPoll ?? last).idempotency;
-        await this.session.run(last).catch(() => {});
-        await this.#unlock(false);
+        const cleaned = new Latch();
+        void this.#cleanUp().finally(() => cleaned.set());
+        await cleaned.wait(CLEAN_UP_MS);
       }
       throw error;
     }
+  }
+
+  /** The last poll is sent again without a wait. That ends its ticket, and no copy takes the lock after it. */
+  async #cleanUp(): Promise<void> {
+    const last = this.#newPoll(0, false, undefined);
+    if (this.#openPoll) last.idempotency = this.#openPoll.idempotency;
+    await this.session.run(last).catch(() => {});
+    await this.#unlock(false);
   }
 
   async #pollUntilHeld(): Promise<Lock> {
@@ -128,7 +137,7 @@ export class Holder {
       } catch (error) {
         if (!isOutage(error) || pollMs === FIRST_POLL_MS || this.options.signal?.aborted) throw error;
         why = error.message;
-        await pause(OUTAGE_MS);
+        await pause(OUTAGE_MS, () => this.options.signal?.aborted);
       }
       if (until >= this.#deadline || now() >= this.#deadline)
         throw new KvError("locked", `${name} is not free: ${why}`);

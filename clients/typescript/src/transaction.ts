@@ -1,14 +1,13 @@
 import { ensure, hasKind, KvError } from "./errors.js";
 import { Lock } from "./lock.js";
 import { type EnqueueOptions, newJob } from "./queue.js";
-import { checkedLimit, type ScanOptions } from "./scan.js";
+import { checkedLimit, readKeys, type ScanOptions, toKeys } from "./scan.js";
 import type { Session } from "./session.js";
 import type { Site } from "./sites.js";
 import {
   type Data,
-  Entry,
+  type Entry,
   type Keys,
-  keysFields,
   operation,
   type PutOptions,
   rangeFields,
@@ -16,24 +15,19 @@ import {
   toDigits,
   toEntry,
   toJson,
-  toKeys,
   toRange,
   valueFields,
 } from "./values.js";
-import { backOffMs, Gate, now, pause, type Turn } from "./waiting.js";
+import { backOffMs, now, pause } from "./waiting.js";
 import { bytesIn, type Fields, type Message } from "./wire.js";
 
-// A function that has a key's turn may be slow, or may wait for one of those behind it.
-const STALL_MS = 1500;
-
-/** The maps of a transaction have keys in Latin-1, which sort like their bytes. */
+/** A key as text, by which a map finds it. */
 function nameOf(key: Data): string {
   return toBytes(key).toString("latin1");
 }
 
 /** One run of a transaction's function. Its writes are buffered, and its reads see them. */
 export class Transaction {
-  readonly #rows = new Map<string, Entry | undefined>();
   readonly #writes = new Map<string, Fields[]>();
   readonly #locks = new Set<Lock>();
   readonly #jobOperations: Fields[] = [];
@@ -41,11 +35,17 @@ export class Transaction {
   /** No other site can check its proofs (Site law). */
   #site?: Site;
   #openReadCount = 0;
+  #readKeyCount = 0;
   #hasScanned = false;
   #hasEnded = false;
 
   /** @internal */
-  constructor(private readonly runs: Runs) {}
+  constructor(
+    private readonly session: Session,
+    private readonly signal: AbortSignal | undefined,
+    /** @internal From the second run on, it reserves the keys of the run before. */
+    public turn: string | undefined,
+  ) {}
 
   async get(key: Data): Promise<Entry | undefined> {
     return (await this.multiGet([key]))[0];
@@ -62,33 +62,32 @@ export class Transaction {
   /** Reads in one round trip. A row that the transaction has written has the revision 0. */
   async multiGet(keys: readonly Data[]): Promise<(Entry | undefined)[]> {
     this.#checkOpen();
-    const wanted = toKeys(keys).map((key) => ({ key, writes: this.#writes.get(nameOf(key)) ?? [] }));
-    const isUnknown = ({ key, writes }: (typeof wanted)[number]): boolean =>
-      !this.#rows.has(nameOf(key)) && writes[0]?.op !== "put" && writes[0]?.op !== "delete";
-    const unread = wanted.filter(isUnknown).map(({ key }) => key);
-    for (let done = 0; done < unread.length; ) {
-      for (const row of (await this.#read(keysFields(unread, done))).rows) {
-        const key = unread[done++] as Buffer;
-        if (!this.#rows.has(nameOf(key))) this.#rows.set(nameOf(key), row ? toEntry(row, key) : undefined);
-      }
-    }
-    return wanted.map(({ key, writes }) => after(key, this.#rows.get(nameOf(key)), writes));
+    const wanted = toKeys(keys);
+    this.#readKeyCount += wanted.length;
+    // A later page must not see writes that follow this call.
+    const writes = new Map(wanted.map(nameOf).map((name) => [name, this.#writes.get(name)]));
+    return readKeys(wanted, (fields, page) => {
+      const names = [...new Set(page.map(nameOf))];
+      const operations = names.flatMap((name) => writes.get(name) ?? []);
+      return this.#read({ ...fields, operations });
+    });
   }
 
   /** The transaction commits only if no row was added, changed or deleted since; with a limit, up to the last row. */
   async scan(keys: Keys, options: Pick<ScanOptions, "limit" | "reverse"> = {}): Promise<Entry[]> {
     this.#checkOpen();
-    const [range, limit, { reverse }] = [toRange(keys), checkedLimit(options.limit), options];
-    if (limit === 0) return [];
-    const own = [...this.#writes].filter(([name]) => range.contains(Buffer.from(name, "latin1")));
-    const deletedCount = own.filter(([, writes]) => writes.at(-1)?.op === "delete").length;
+    const range = toRange(keys);
+    const limit = checkedLimit(options.limit);
+    const asked = {
+      ...rangeFields(range),
+      reverse: options.reverse,
+      limit: Number.isFinite(limit) ? limit : undefined,
+    };
+    const names = [...this.#writes.keys()].filter((name) => range.contains(Buffer.from(name, "latin1")));
+    const operations = names.flatMap((name) => this.#writes.get(name) ?? []);
     this.#hasScanned = true;
-    const asked = { ...rangeFields(range), reverse, limit: Number.isFinite(limit) ? limit + deletedCount : undefined };
-    const stored = (await this.#read({ ranges: [asked] })).ranges[0].rows.map((row) => toEntry(row));
-    const rows = new Map<string, Entry | undefined>(stored.map((row) => [nameOf(row.key), row]));
-    for (const [name, writes] of own) rows.set(name, after(Buffer.from(name, "latin1"), rows.get(name), writes));
-    const sorted = [...rows.keys()].sort().flatMap((name) => rows.get(name) ?? []);
-    return (reverse ? sorted.reverse() : sorted).slice(0, limit);
+    const { ranges } = await this.#read({ ranges: [asked], operations });
+    return ranges[0].rows.map((row) => toEntry(row));
   }
 
   put(key: Data, value: Data, options?: PutOptions): void {
@@ -140,7 +139,6 @@ export class Transaction {
       this.#openReadCount === 0,
       "the transaction's function returned during a read: await it. Nothing was written",
     );
-    if (await this.runs.waitForOthers([...this.#writes.keys()].filter((name) => this.#rows.has(name)))) return false;
     const checks = [...this.#locks].map((lock) => {
       if (lock.lease.grant.site.isLeft) throw new KvError("lock_lost", "another site has become the primary");
       this.#site ??= lock.lease.grant.site;
@@ -158,15 +156,14 @@ export class Transaction {
   }
 
   async #send(operations: Fields[]): Promise<boolean> {
-    const runs = this.runs;
     const proofs = this.#proofs;
-    const turn = runs.turn;
-    runs.turn = undefined;
+    const turn = this.turn;
+    this.turn = undefined;
     // One read of one key needs no check against others.
-    const isConsistent = !this.#hasScanned && this.#rows.size <= 1 && proofs.length <= 1;
+    const isConsistent = !this.#hasScanned && this.#readKeyCount <= 1;
     if (operations.length === 0 && !turn && isConsistent) return true;
-    const options = { isWrite: operations.length > 0, signal: runs.signal, site: this.#site };
-    const { problem } = await runs.session
+    const options = { isWrite: operations.length > 0, signal: this.signal, site: this.#site };
+    const { problem } = await this.session
       .call({ target: "/v1/transact?", isUrgent: proofs.length > 0 }, { operations, proofs, turn }, options)
       .catch((error): Partial<Message> => {
         if (!hasKind(error, "conflict")) throw error;
@@ -179,19 +176,20 @@ export class Transaction {
       if (lost) throw new KvError("lock_lost", `the lock '${lost.name}' has expired or was released`);
       throw new KvError("claim_lost", "the job is completed already, or its claim has expired");
     }
-    runs.turn = problem?.turn;
+    this.turn = problem?.turn;
     return !problem;
   }
 
   async #read(fields: Fields): Promise<Message> {
-    const { session, signal, turn } = this.runs;
+    const { session, signal, turn } = this;
     this.#site ??= session.sites.site;
     this.#openReadCount++;
     try {
-      const route = { target: "/v1/read?", isUrgent: this.#proofs.length > 0 };
+      // The copy of a read that waits for its turn could reserve the keys again after the commit.
+      const route = { target: "/v1/read?", isUrgent: this.#proofs.length > 0, hasHeartbeats: turn !== undefined };
       const read = await session.call(route, { ...fields, turn }, { signal, site: this.#site });
       this.#site ??= session.sites.site;
-      if (!this.#hasEnded) this.runs.turn = read.turn ?? undefined;
+      if (!this.#hasEnded) this.turn = read.turn ?? undefined;
       this.#proofs.push(read.proof);
       return read;
     } finally {
@@ -202,7 +200,9 @@ export class Transaction {
   #write(key: Data, write: Fields): void {
     this.#checkOpen();
     const replaces = write.op === "delete" || (write.op === "put" && !write.keep_ttl);
-    this.#writes.set(nameOf(key), replaces ? [write] : [...(this.#writes.get(nameOf(key)) ?? []), write]);
+    const name = nameOf(key);
+    const earlier = replaces ? [] : (this.#writes.get(name) ?? []);
+    this.#writes.set(name, [...earlier, write]);
   }
 
   #checkOpen(): void {
@@ -210,74 +210,25 @@ export class Transaction {
   }
 }
 
-/** What the transaction sees of a key after its own writes. */
-function after(key: Buffer, row: Entry | undefined, writes: Fields[]): Entry | undefined {
-  if (writes.length === 0) return row;
-  let value = row?.value;
-  for (const write of writes) {
-    if (write.op === "add") {
-      const digits = value?.toString("latin1") ?? "0";
-      if (!/^[-+]?\d{1,20}$/.test(digits)) throw new KvError("wrong_value", `the value of '${key}' is not an integer`);
-      value = toBytes(`${BigInt(digits) + BigInt(write.by as string)}`);
-    } else {
-      const before = write.op === "append" && value ? [value] : [];
-      value = write.op === "delete" ? undefined : Buffer.concat([...before, bytesIn(write, "value")]);
-    }
-  }
-  return value && new Entry(key, value, 0n);
-}
-
-const gatesOf = new WeakMap<Session, Map<string, Gate>>();
-
-/** The runs of one transaction. */
-export class Runs {
-  /** From the second run on, it reserves the keys of the run before. */
-  turn?: string;
-  readonly #deadline: number;
-  #leave?: Turn["leave"];
-
-  constructor(
-    readonly session: Session,
-    readonly signal?: AbortSignal,
-  ) {
-    this.#deadline = now() + session.timeoutMs;
-  }
-
-  async run<T>(work: (tx: Transaction) => T | Promise<T>): Promise<T> {
+/** Runs the function, and again after each conflict, until the client's timeout. */
+export async function transact<T>(
+  session: Session,
+  work: (tx: Transaction) => T | Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  const deadline = now() + session.timeoutMs;
+  let turn: string | undefined;
+  for (let count = 1; ; count++) {
+    const tx = new Transaction(session, signal, turn);
+    let returned: { result: T } | undefined;
     try {
-      for (let count = 1; ; count++) {
-        const tx = new Transaction(this);
-        const outcome = await (async () => work(tx))().then(
-          (result) => ({ result }),
-          (error: unknown) => ({ error }),
-        );
-        if ("error" in outcome && (await tx.abort(outcome.error))) throw outcome.error;
-        if ("result" in outcome && (await tx.commit())) return outcome.result;
-        if (count > 1) await pause(backOffMs(count - 2));
-        if (now() >= this.#deadline) throw new KvError("conflict", `the transaction conflicted ${count} times`);
-      }
-    } finally {
-      this.#leave?.();
+      returned = { result: await work(tx) };
+    } catch (error) {
+      if (await tx.abort(error)) throw error;
     }
-  }
-
-  /**
-   * The transactions of a client that update one key commit one after the other, since all but one would fail.
-   * Returns whether it has waited, so that its reads are out of date.
-   */
-  async waitForOthers(updated: string[]): Promise<boolean> {
-    const gates = gatesOf.get(this.session) ?? new Map<string, Gate>();
-    const name = updated.find((one) => gates.has(one)) ?? updated.sort()[0];
-    if (this.#leave || name === undefined) return false;
-    const gate = gates.get(name) ?? new Gate(1);
-    gatesOf.set(this.session, gates.set(name, gate));
-    const turn = gate.enter(this.#deadline);
-    this.#leave = () => {
-      turn.leave();
-      if (gate.count === 0) gates.delete(name);
-    };
-    if (turn.entered.isSet) return false;
-    await turn.entered.wait(this.#deadline - now(), () => this.signal?.aborted || now() > gate.movedAt + STALL_MS);
-    return true;
+    if (returned && (await tx.commit())) return returned.result;
+    turn = tx.turn;
+    if (count > 1) await pause(backOffMs(count - 2));
+    if (now() >= deadline) throw new KvError("conflict", `the transaction conflicted ${count} times`);
   }
 }

@@ -139,18 +139,6 @@ export function rangeFields({ start, end }: Range): Fields {
   return { start: base64(start), start_encoding: "base64", end: base64(end), end_encoding: "base64" };
 }
 
-/** The first keys, as many as one request takes. */
-export function keysFields(keys: Buffer[], first: number): { keys: string[]; key_encoding: string } {
-  const page = keys.slice(first, first + 1000);
-  const isLarge = page.reduce((sum, key) => sum + key.length, 0) > 1 << 20;
-  return { keys: page.slice(0, isLarge ? 100 : undefined).map(base64), key_encoding: "base64" };
-}
-
-export function toKeys(keys: readonly Data[]): Buffer[] {
-  ensure(Array.isArray(keys), "a multi-get takes an array of keys");
-  return keys.map((key) => Buffer.from(toBytes(key)));
-}
-
-export function toEntry(row: Row, key = bytesIn(row, "key")): Entry {
-  return new Entry(key, bytesIn(row, "value"), BigInt(row.revision_string), row.ttl_ms || undefined);
+export function toEntry(row: Row, key = bytesIn(row, "key"), value = bytesIn(row, "value")): Entry {
+  return new Entry(key, value, BigInt(row.revision_string), row.ttl_ms || undefined);
 }

@@ -1,17 +1,7 @@
 import { ensure } from "./errors.js";
+import { multiGet, scan } from "./scan.js";
 import type { CallOptions, Session } from "./session.js";
-import {
-  type Data,
-  type Entry,
-  type Keys,
-  keysFields,
-  Range,
-  rangeFields,
-  toEntry,
-  toKeys,
-  toRange,
-} from "./values.js";
-import { bytesIn, type Fields } from "./wire.js";
+import { type Data, type Entry, type Keys, Range } from "./values.js";
 
 // Stores end a view after 20 s without a word.
 const KEEP_MS = 5000;
@@ -33,21 +23,15 @@ export class View implements AsyncDisposable {
   }
 
   async multiGet(keys: readonly Data[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
-    const [wanted, found] = [toKeys(keys), new Map<string, Entry>()];
-    for (let left = wanted.toSorted(Buffer.compare); left.length > 0; ) {
-      const fields = keysFields(left, 0);
-      const { rows, next } = await this.#read(fields, options);
-      for (const row of rows) found.set(row.key.toString("latin1"), row);
-      left = next ? left.filter((key) => key.compare(next) >= 0) : left.slice(fields.keys.length);
-    }
-    return wanted.map((key) => found.get(key.toString("latin1")));
+    this.#checkOpen();
+    return multiGet(this.session, keys, { view: this.handle }, options);
   }
 
-  async *scan(keys: Keys = Range.all(), options: CallOptions = {}): AsyncGenerator<Entry> {
-    for (let left: Range | undefined = toRange(keys); left; ) {
-      const { rows, next } = await this.#read(rangeFields(left), options);
-      yield* rows;
-      left = next && Range.between(next, left.end);
+  async *scan(keys: Keys = Range.all(), { signal }: CallOptions = {}): AsyncGenerator<Entry> {
+    this.#checkOpen();
+    for await (const page of scan(this.session, keys, { signal }, { view: this.handle })) {
+      yield* page.rows;
+      if (page.token) this.#checkOpen();
     }
   }
 
@@ -61,11 +45,8 @@ export class View implements AsyncDisposable {
     return this.close();
   }
 
-  async #read(fields: Fields, { signal }: CallOptions): Promise<{ rows: Entry[]; next?: Buffer }> {
+  #checkOpen(): void {
     ensure(!this.#isClosed, "the view is closed");
-    const page = await this.session.call({ target: "/v1/views/read?" }, { view: this.handle, ...fields }, { signal });
-    const rows = page.rows.flatMap((row) => (row ? toEntry(row) : []));
-    return { rows, next: "next" in page ? bytesIn(page, "next") : undefined };
   }
 
   /** If it fails, the view expires by itself, and its next read says so. */

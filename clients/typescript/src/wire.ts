@@ -32,13 +32,16 @@ export interface Report {
 export interface Message extends Row, Report {
   problem?: Problem;
   index?: number;
+  /** In a packed response, so many bytes follow the line. They become `bytes`. */
+  raw?: number;
+  bytes: Buffer;
   applied: boolean;
   number?: string;
   row: Row | null;
   previous?: Row | null;
   rows: (Row | null)[];
   ranges: [{ rows: Row[] }];
-  packed: { bytes: string; ends: number[]; revisions: string[]; ttls_ms: number[] };
+  count: number;
   continuation: string | null;
   proof: string;
   turn: string | null;
@@ -63,10 +66,12 @@ export interface Route {
   isUrgent?: boolean;
   /** A long poll or a watch. */
   isLasting?: boolean;
+  /** It may wait long at a healthy store, which must not look silent. */
+  hasHeartbeats?: boolean;
   isNeverCopied?: boolean;
 }
 
-export const BATCH: Route = { target: "/v1/batch?", isShared: true };
+export const BATCH: Route = { target: "/v1/batch?packed&", isShared: true };
 export const RENEW: Route = { target: "/v1/renew?", isShared: true, isUrgent: true };
 export const WATCH: Route = { target: "/v1/watch?", isLasting: true };
 

@@ -1,11 +1,12 @@
 // What is particular to this language. The conformance suite has the rest.
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { after, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { Client, type Job, Range, type Transaction, tuples } from "../src/index.js";
+import { Client, type Entry, type Job, Range, type Transaction, tuples } from "../src/index.js";
+import { Lines } from "../src/lines.js";
 
 const seeds = `${process.env.KVCTL_SEEDS}`;
 const kv = new Client({ seeds, timeoutMs: 120_000, log: () => {} });
@@ -13,6 +14,29 @@ after(() => kv.close());
 
 async function until(holds: () => unknown): Promise<void> {
   while (!(await holds())) await setTimeout(20);
+}
+
+async function collect(rows: AsyncIterable<Entry>): Promise<Entry[]> {
+  const all = [];
+  for await (const row of rows) all.push(row);
+  return all;
+}
+
+/** A client behind a proxy, which passes on only those pieces of requests that `passes` accepts. */
+async function proxied(t: TestContext, passes: (piece: Buffer) => boolean): Promise<Client> {
+  const [host, port] = `${seeds.split(",")[0]}`.split(":");
+  const proxy = createServer((caller) => {
+    const store = connect(Number(port), host);
+    caller.on("data", (piece) => passes(piece) && store.write(piece));
+    store.pipe(caller.on("close", () => store.destroy()).on("error", () => {}));
+  }).listen(0, "127.0.0.1");
+  await once(proxy, "listening");
+  const client = new Client({ seeds: `127.0.0.1:${(proxy.address() as AddressInfo).port}`, timeoutMs: 120_000 });
+  t.after(() => {
+    client.close();
+    proxy.close();
+  });
+  return client;
 }
 
 test("natural mistakes are rejected, and write nothing", async () => {
@@ -59,10 +83,8 @@ test("binary keys and many rows come back whole", async () => {
   const keys = Array.from({ length: 2500 }, (_, number) => Buffer.of(...prefix, number >> 8, number & 255));
   await kv.transact((tx) => keys.map((key) => tx.put(key, key)));
   await using view = await kv.view(prefix);
-  const scanned = [];
-  for await (const row of kv.scan(prefix)) scanned.push(row);
   const read = [
-    scanned,
+    await collect(kv.scan(prefix)),
     await kv.multiGet(keys),
     await view.multiGet(keys),
     await kv.transact((tx) => tx.multiGet(keys)),
@@ -72,6 +94,124 @@ test("binary keys and many rows come back whole", async () => {
       rows.map((row) => row?.value),
       keys,
     );
+});
+
+test("a transaction reads its own writes", async () => {
+  const prefix = randomUUID();
+  for (const name of "abcd") await kv.put(prefix + name, "1", { ttlMs: 600_000 });
+  const texts = (rows: (Entry | undefined)[]): unknown[] => rows.map((row) => row?.text());
+  await kv.transact(async (tx) => {
+    tx.delete(`${prefix}a`);
+    tx.add(`${prefix}b`, 2);
+    tx.append(`${prefix}b`, "0");
+    tx.put(`${prefix}c`, "kept", { keepTtl: true });
+    tx.add(`${prefix}e`);
+    tx.put(`${prefix}e`, "new");
+    const rows = await tx.multiGet([..."ebabd"].map((name) => prefix + name));
+    assert.deepEqual(texts(rows), ["new", "30", undefined, "30", "1"]);
+    assert.equal(rows[1]?.revision, 0n);
+    assert.ok((await tx.get(`${prefix}c`))?.ttlMs);
+    assert.deepEqual(texts(await tx.scan(prefix, { limit: 2 })), ["30", "kept"]);
+    assert.deepEqual(texts(await tx.scan(prefix, { limit: 2, reverse: true })), ["new", "1"]);
+    assert.deepEqual(await tx.scan(prefix, { limit: 0 }), []);
+  });
+  assert.deepEqual(texts(await collect(kv.scan(prefix))), ["30", "kept", "1", "new"]);
+  for (const read of ["get", "scan"] as const) {
+    await kv.transact(async (tx) => {
+      tx.add(`${prefix}e`);
+      await assert.rejects(tx[read](`${prefix}e`), { kind: "wrong_value" });
+      tx.put(`${prefix}e`, "text");
+    });
+  }
+});
+
+test("a transaction whose two reads of a key differ runs again", async () => {
+  const key = randomUUID();
+  const seen = await kv.transact(async (tx) => {
+    const first = await tx.getText(key);
+    if (!first) await kv.put(key, "new");
+    return [first, await tx.getText(key)];
+  });
+  assert.deepEqual(seen, ["new", "new"]);
+});
+
+test("updates of one key take turns, and a long wait for a turn is not copied", async (t) => {
+  const key = randomUUID();
+  let [readCount, runCount] = [0, 0];
+  const client = await proxied(t, (piece) => {
+    if (piece.includes("/v1/read")) readCount++;
+    return true;
+  });
+  const increment = async (tx: Transaction): Promise<void> => {
+    runCount++;
+    const number = Number((await tx.getText(key)) ?? 0);
+    await setTimeout(100);
+    tx.put(key, `${number + 1}`);
+  };
+  await Promise.all(Array.from({ length: 50 }, () => client.transact(increment)));
+  assert.equal(await kv.getText(key), "50");
+  // Without heartbeats, about 25 reads are copied.
+  assert.ok(readCount < runCount + 10, `${readCount} reads in ${runCount} runs`);
+});
+
+test("a view returns more than a page, and keys in any order", async () => {
+  const prefix = randomUUID();
+  const keys = Array.from({ length: 1500 }, (_, number) => `${prefix}${1000 + number}`);
+  await Promise.all(keys.map((key) => kv.put(key, key.repeat(100))));
+  await using view = await kv.view(prefix);
+  await kv.deleteRange(prefix);
+  const scanned = await collect(view.scan());
+  assert.deepEqual(
+    scanned.map((row) => `${row.key}`),
+    keys,
+  );
+  const wanted = keys.map((_, number) => `${keys[(number * 601) % 1400]}`).reverse();
+  const [absent, ...rows] = await view.multiGet([`${prefix}absent`, ...wanted]);
+  assert.equal(absent, undefined);
+  assert.deepEqual(
+    rows.map((row) => row?.text()),
+    wanted.map((key) => key.repeat(100)),
+  );
+  await assert.rejects(view.get("outside"), { kind: "invalid" });
+  await view.close();
+  await assert.rejects(view.scan().next(), { kind: "invalid" });
+});
+
+test("empty values, newlines and 1 MiB come back whole", async () => {
+  const prefix = randomUUID();
+  const values = [
+    ...["", "\n", '\n{"index":0}\r\n\n'].map((text) => Buffer.from(text)),
+    randomBytes(1 << 20),
+    Buffer.of(0),
+  ];
+  const keys = values.map((_, number) => prefix + number);
+  await Promise.all(values.map((value, number) => kv.put(prefix + number, value, { ttlMs: 600_000 })));
+  const got = await Promise.all(keys.map((key) => kv.get(key)));
+  const scanned = await collect(kv.scan(prefix));
+  for (const rows of [got, scanned]) {
+    assert.deepEqual(
+      rows.map((row) => row?.value),
+      values,
+    );
+    assert.deepEqual(
+      rows.map((row) => row?.revision),
+      got.map((row) => row?.revision),
+    );
+    assert.ok(rows.every((row) => row?.ttlMs && row.ttlMs <= 600_000));
+  }
+  assert.ok(Number(got.at(-1)?.value.buffer.byteLength) <= Buffer.poolSize);
+});
+
+test("a packed response may be split anywhere, and a truncated value is not returned", () => {
+  const response = Buffer.from('\n{"raw":3}\na\nb\n{"raw":0}\n{}\n{"raw":5}\nshor');
+  for (let size = 1; size <= response.length; size++) {
+    const lines = new Lines();
+    const values = [];
+    for (let at = 0; at < response.length; at += size) {
+      for (const line of lines.read(response.subarray(at, at + size))) values.push(line.bytes?.toString());
+    }
+    assert.deepEqual(values, ["a\nb", "", undefined]);
+  }
 });
 
 test("a signal ends a wait for a lock, and leaves no ticket", async () => {
@@ -87,19 +227,42 @@ test("a signal ends a wait for a lock, and leaves no ticket", async () => {
   await until(async () => (await tickets()) === 0);
 });
 
-test("a write that is aborted after it was sent is in doubt", async () => {
+test("an aborted wait for a lock ends soon in an outage, and its clean-up continues", async (t) => {
+  const name = randomUUID();
+  let isReachable = true;
+  const client = await proxied(t, () => isReachable);
+  await using _held = await kv.lock(name, { ttlMs: 600_000 });
   const stop = new AbortController();
-  const [host, port] = seeds.split(":");
-  const proxy = createServer((caller) => {
-    const store = connect(Number(port), host);
-    caller.on("data", (data) => (data.includes("/v1/batch") ? stop.abort() : store.write(data)));
-    store.pipe(caller.on("close", () => store.destroy()).on("error", () => {}));
-  }).listen(0, "127.0.0.1");
-  await once(proxy, "listening");
-  using client = new Client({ seeds: `127.0.0.1:${(proxy.address() as AddressInfo).port}`, timeoutMs: 120_000 });
+  const waiting = client.lock(name, { fair: true, signal: stop.signal });
+  await until(async () => (await kv.scanPage(`${name}#`)).rows.length);
+  isReachable = false;
+  stop.abort();
+  // The clean-up would take the client's whole timeout.
+  await assert.rejects(Promise.race([waiting, setTimeout(30_000, "late", { ref: false })]), { name: "AbortError" });
+  isReachable = true;
+  await until(async () => (await kv.scanPage(`${name}#`)).rows.length === 0);
+});
+
+test("a write that is aborted after it was sent is in doubt", async (t) => {
+  const stop = new AbortController();
+  const client = await proxied(t, (piece) => {
+    if (piece.includes("/v1/batch")) stop.abort();
+    return !stop.signal.aborted;
+  });
   await assert.rejects(client.put("key", "", { signal: stop.signal }), { kind: "in_doubt" });
   await assert.rejects(client.put("key", "", { signal: stop.signal }), { name: "AbortError" });
-  proxy.close();
+});
+
+test("an election fails when its client is closed", async () => {
+  const client = new Client({ seeds, timeoutMs: 120_000 });
+  await assert.rejects(
+    client.lead(randomUUID(), () => client.close()),
+    { kind: "closed" },
+  );
+  await assert.rejects(
+    client.lead(randomUUID(), () => assert.fail("it leads")),
+    { kind: "closed" },
+  );
 });
 
 test("a leader that loses its lock is cancelled, and leads again", async () => {
