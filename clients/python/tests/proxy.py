@@ -53,7 +53,9 @@ class _Handler(BaseHTTPRequestHandler):
         with closing(HTTPConnection(self.server.target, timeout=PATIENCE)) as store:
             store.request(self.command, self.path, body, dict(self.headers))
             response = store.getresponse()
-            lines = [line for line in response.read().splitlines() if line] or [b"{}"]
+            lines = response.read().removesuffix(b"\n").split(b"\n")
+        if path != "/v1/scan":  # Among the raw bytes of a scan, each newline counts.
+            lines = [line for line in lines if line] or [b"{}"]
         self.close_connection = True
         with suppress(ConnectionError):
             if path != "/v1/cluster":

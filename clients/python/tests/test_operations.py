@@ -1,9 +1,11 @@
 """Batches, pages, and the writes of a transaction that need no read."""
 
+import os
 import unittest
 import uuid
 from datetime import datetime
 
+from proxy import Proxy
 from support import PATIENCE, SEEDS
 
 import kvstore
@@ -52,6 +54,20 @@ class Operations(unittest.TestCase):
             (row.key.decode().removeprefix(self.low), row.revision > 0) for row in self.kv.scan(self.low, delimiter="/")
         ]
         self.assertEqual([("a", True), ("b/", False), ("c/", False)], rows)
+
+    def test_a_scan_returns_any_value_whole(self):
+        def disturb(_, lines):
+            """The first response is truncated, and the others begin with heartbeats."""
+            return lines[:2] if len(proxy.requests) == 1 else [b"", b"", *lines]
+
+        values = [b"", b"\n", b'\n{"raw":1}\r\n\n', os.urandom(1 << 20), b"last"]
+        revisions = [self.kv.put(f"{self.low}{number}", value, ttl=600) for number, value in enumerate(values)]
+        proxy = self.enterContext(Proxy(disturb))
+        for kv in (self.kv, self.enterContext(kvstore.Client(proxy.address, timeout=PATIENCE))):
+            rows = list(kv.scan(self.low))
+            self.assertTrue(values == [row.value for row in rows])
+            self.assertEqual(revisions, [row.revision for row in rows])
+            self.assertTrue(all(0 < row.ttl <= 600 for row in rows))
 
     def test_a_view_shows_one_moment(self):
         keys = [f"{prefix}{number:04}" for prefix in (self.low, self.high) for number in range(1200)]

@@ -81,9 +81,8 @@ class View:
 
     def scan(self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b"") -> Iterator[Entry]:
         """Yields the view's keys with a prefix, or from `start` to before `end`."""
-        left: KeyRange | None = to_range(prefix, start, end)
-        while left:
-            rows, left = run_blocking(self._view.scan(left))
+        scan = self._view.new_scan(prefix, start, end)
+        while rows := run_blocking(self._view.next(scan)):
             yield from rows
 
 

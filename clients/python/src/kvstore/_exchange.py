@@ -38,6 +38,7 @@ class Route(NamedTuple):
     is_urgent: bool = False  # It keeps or ends work that has begun, and waits for no connection.
     is_lasting: bool = False  # A long poll or a stream.
     is_copied: bool = True
+    is_packed: bool = False  # Raw bytes may follow a line of its response.
 
 
 CLUSTER = Route("GET /v1/cluster?", is_urgent=True)
@@ -229,7 +230,7 @@ class Exchange:
             return
         self._attempts.append(_Attempt(store, connection, calls, set(calls), silence))
         try:
-            connection.begin(request)
+            connection.begin(request, is_packed=self._route.is_packed)
         except OSError as error:
             self._break(self._attempts[-1], str(error))
 

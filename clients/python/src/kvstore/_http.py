@@ -38,6 +38,8 @@ class Connection:
         self._wants_write = True
         self._unsent = memoryview(b"")
         self._received, self._line = bytearray(), bytearray()
+        self._is_packed = False
+        self._packed: Message | None = None  # A line whose raw bytes have not all arrived.
         self._status = 0
         self._left: int | None = None  # Of a body with a length; None = it has chunks.
         self._socket = socket.socket(family, socket.SOCK_STREAM)
@@ -56,7 +58,8 @@ class Connection:
         if hasattr(self, "_socket"):
             self._socket.close()
 
-    def begin(self, request: bytes) -> None:
+    def begin(self, request: bytes, *, is_packed: bool) -> None:
+        self._is_packed = is_packed
         self._unsent, self._status, self.moved_at = memoryview(request), 0, time.monotonic()
         self.has_sent = self.has_received = self.is_complete = False
         if self._is_ready:
@@ -153,8 +156,9 @@ class Connection:
 
     def _parse_body(self) -> None:
         received = self._received
+        take = self._take_packed if self._is_packed else self._take_lines
         if self._left is not None:
-            self._take_lines(received[: self._left])
+            take(received[: self._left])
             self._left, self._received = max(0, self._left - len(received)), received[self._left :]
             self.is_complete = self._left == 0
             return
@@ -162,7 +166,7 @@ class Connection:
             size = int(received[:end].partition(b";")[0], 16)
             if len(received) < end + size + 4:
                 return
-            self._take_lines(received[end + 2 : end + 2 + size])
+            take(received[end + 2 : end + 2 + size])
             del received[: end + size + 4]
             self.is_complete = size == 0
 
@@ -175,8 +179,27 @@ class Connection:
             # An empty line is a heartbeat.
             if "\n" in lines:
                 lines = ",".join(filter(None, lines.split("\n")))
-            parsed = json.loads(f"[{lines}]")
-            self.messages += parsed if self._status < 400 else [{"problem": one} for one in parsed]
+            self._deliver(json.loads(f"[{lines}]"))
+
+    def _take_packed(self, data: bytearray) -> None:
+        """The raw bytes that follow a line become its field "bytes"."""
+        self._line += data
+        while True:
+            if self._packed is None:
+                if (end := self._line.find(b"\n")) < 0:
+                    return
+                self._packed = json.loads(self._line[:end]) if end else None  # An empty line is a heartbeat.
+                del self._line[: end + 1]
+            elif len(self._line) >= (size := self._packed.get("raw", 0)):
+                self._packed["bytes"] = bytes(memoryview(self._line)[:size])
+                del self._line[:size]
+                self._deliver([self._packed])
+                self._packed = None
+            else:
+                return
+
+    def _deliver(self, lines: list[Message]) -> None:
+        self.messages += lines if self._status < 400 else [{"problem": one} for one in lines]
 
 
 async def wait_for(connections: list[Connection], seconds: float) -> None:

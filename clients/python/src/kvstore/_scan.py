@@ -1,19 +1,21 @@
 """Reads of many keys, a page at a time."""
 
 import math
-from binascii import a2b_base64
+import struct
 from collections.abc import Iterable
-from functools import partial
-from itertools import pairwise
 from urllib.parse import urlencode
 
 from ._errors import InvalidRequestError
 from ._exchange import Route
 from ._http import Message
 from ._session import Session
-from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_range, to_seconds
+from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_entry, to_range, to_seconds
 
-_SCAN = Route("POST /v1/scan?")
+_MULTI_GET = Route("POST /v1/multi-get?")
+_SCAN = Route("POST /v1/scan?", is_packed=True)
+
+# The offsets of a row's key, value and end, its revision, and its TTL in milliseconds.
+_RECORD = struct.Struct("<IIIQQ")
 
 # A caller may want only the first rows.
 _FIRST_PAGE_ROWS = 1000
@@ -29,12 +31,16 @@ class Scan:
         end: Data,
         delimiter: Data,
         limit: int | None,
+        view: str | None = None,
+        /,
         **flags: bool,
     ) -> None:
         self.token: str | None = None  # Of the rows after those that were returned.
         self._session, self._left = session, math.inf if limit is None else limit
         self._page_rows = _FIRST_PAGE_ROWS
         self._form: dict[str, object] = {name: "" for name, is_set in (flags | {"packed": True}).items() if is_set}
+        if view is not None:
+            self._form["view"] = view
         if not to_bytes(delimiter):
             self._form |= to_range(prefix, start, end)._asdict()
         elif isinstance(prefix, KeyRange) or start or end:
@@ -49,18 +55,28 @@ class Scan:
         form = self._form | {"limit": int(min(self._left, self._page_rows)), "continuation": self.token or ""}
         page = await self._session.call(_SCAN, urlencode(form).encode())
         self.token, self._page_rows = page["continuation"], _PAGE_ROWS
-        rows = _unpack(page["packed"])
+        rows = _unpack(page)
         self._left = self._left - len(rows) if self.token else 0
         return rows
 
 
-def _unpack(packed: Message) -> list[Entry]:
+def _unpack(page: Message) -> list[Entry]:
     """The hot loop of a scan."""
-    data, ends = a2b_base64(packed["bytes"]), packed["ends"]
-    parts = [data[start:end] for start, end in pairwise([0, *ends])]
-    ttls = [ms / 1000 if ms else None for ms in packed["ttls_ms"]]
-    fields = zip(parts[::2], parts[1::2], map(int, packed["revisions"]), ttls, strict=True)
-    return list(map(partial(tuple.__new__, Entry), fields))
+    data, new = page["bytes"], tuple.__new__
+    records = _RECORD.iter_unpack(memoryview(data)[: page["count"] * _RECORD.size])
+    return [
+        new(Entry, (data[key:value], data[value:end], revision, ttl_ms / 1000 if ttl_ms else None))
+        for key, value, end, revision, ttl_ms in records
+    ]
+
+
+async def multi_get(session: Session, keys: list[bytes], more_fields: bytes) -> list[Entry | None]:
+    """A response may have the rows of only the first keys of its request."""
+    entries: list[Entry | None] = []
+    while (done := len(entries)) < len(keys):
+        rows = (await session.call(_MULTI_GET, b"{%b%b}" % (keys_field(keys, done), more_fields)))["rows"]
+        entries += map(to_entry, keys[done : done + len(rows)], rows)
+    return entries
 
 
 def to_keys(keys: Iterable[Data]) -> list[bytes]:

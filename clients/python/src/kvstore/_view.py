@@ -6,13 +6,12 @@ from contextlib import suppress
 
 from ._errors import InvalidRequestError, KvError
 from ._exchange import Route
-from ._scan import keys_field, to_keys
+from ._scan import Scan, multi_get, to_keys
 from ._session import Session
-from ._values import Data, Entry, KeyRange, bytes_in, range_of, to_entries
+from ._values import Data, Entry, KeyRange, range_of
 from ._waiting import Signal, run_in_thread
 
 _OPEN = Route("POST /v1/views/open?")
-_READ = Route("POST /v1/views/read?")
 _KEEP = Route("POST /v1/views/keep?", is_urgent=True)
 _CLOSE = Route("POST /v1/views/close?", is_urgent=True)
 
@@ -24,7 +23,8 @@ class OpenView:
     def __init__(self, session: Session, handle: str, cursor: str) -> None:
         self.cursor = cursor
         self._session = session
-        self._handle = b'"view":"%b"' % handle.encode()
+        self._handle = handle
+        self._field = b'"view":"%b"' % handle.encode()
         self._pid = os.getpid()
         self._closed = Signal()
 
@@ -36,30 +36,26 @@ class OpenView:
         return view
 
     async def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
-        wanted = to_keys(keys)
-        found: dict[bytes, bytes] = {}
-        left = sorted(set(wanted))
-        while left:
-            rows, rest = await self._read(field := keys_field(left, 0))
-            found |= {row.key: row.value for row in rows}
-            left = left[field.count(b",") :] if rest is None else [key for key in left if key >= rest]
-        return [found.get(key) for key in wanted]
+        self._check_open()
+        entries = await multi_get(self._session, to_keys(keys), b"," + self._field)
+        return [entry.value if entry else None for entry in entries]
 
-    async def scan(self, bounds: KeyRange) -> tuple[list[Entry], KeyRange | None]:
-        """Returns a page, and the range that is left."""
-        rows, rest = await self._read(range_of(bounds))
-        return rows, None if rest is None else KeyRange(rest, bounds.end)
+    def new_scan(self, prefix: Data | KeyRange | None, start: Data, end: Data) -> Scan:
+        return Scan(self._session, prefix, start, end, b"", None, self._handle)
+
+    async def next(self, scan: Scan) -> list[Entry]:
+        """Returns the next rows; none = the scan has ended."""
+        self._check_open()
+        return await scan.next()
 
     async def close(self) -> None:
         self._closed.set()
         if self._pid == os.getpid():
             await self._tell(_CLOSE, seconds=1)
 
-    async def _read(self, fields: bytes) -> tuple[list[Entry], bytes | None]:
+    def _check_open(self) -> None:
         if self._closed.is_set:
             raise InvalidRequestError("the view is closed: use it only inside its block")
-        page = await self._session.call(_READ, b"{%b,%b}" % (self._handle, fields))
-        return to_entries(page["rows"]), bytes_in(page, "next") if "next" in page else None
 
     async def _keep(self) -> None:
         while not await self._closed.wait(_KEEP_SECONDS) and self._pid == os.getpid():
@@ -67,4 +63,4 @@ class OpenView:
 
     async def _tell(self, route: Route, seconds: float) -> None:
         with suppress(KvError):  # The view expires by itself, and its next read says so.
-            await self._session.run(self._session.new_call(route, b"{%b}" % self._handle, timeout=seconds))
+            await self._session.run(self._session.new_call(route, b"{%b}" % self._field, timeout=seconds))

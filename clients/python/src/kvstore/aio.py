@@ -15,7 +15,7 @@ from ._errors import InvalidRequestError, ResultDroppedError
 from ._exchange import Route
 from ._http import Message
 from ._lock import Holder, Lock
-from ._scan import Scan, keys_field, staleness_field, to_keys
+from ._scan import Scan, multi_get, staleness_field, to_keys
 from ._seeds import Seeds, Token, open_sites
 from ._session import BATCH, Session
 from ._transaction import BaseTransaction, Runs, checked_lock
@@ -47,7 +47,6 @@ from ._watch import Watch
 
 __all__ = ["Batches", "Client", "Transaction", "View"]
 
-_MULTI_GET = Route("POST /v1/multi-get?")
 
 T = TypeVar("T")
 
@@ -117,9 +116,8 @@ class View:
         self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b""
     ) -> AsyncIterator[Entry]:
         """Yields the view's keys with a prefix, or from `start` to before `end`."""
-        left: KeyRange | None = to_range(prefix, start, end)
-        while left:
-            rows, left = await self._view.scan(left)
+        scan = self._view.new_scan(prefix, start, end)
+        while rows := await self._view.next(scan):
             for row in rows:
                 yield row
 
@@ -212,12 +210,7 @@ class Client:
         self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
     ) -> list[Entry | None]:
         """Returns the values with their revisions and TTLs, in the order of the keys."""
-        wanted, staleness = to_keys(keys), staleness_field(read_from, max_staleness)
-        entries: list[Entry | None] = []
-        while (done := len(entries)) < len(wanted):
-            rows = (await self._session.call(_MULTI_GET, b"{%b%b}" % (keys_field(wanted, done), staleness)))["rows"]
-            entries += map(to_entry, wanted[done : done + len(rows)], rows)
-        return entries
+        return await multi_get(self._session, to_keys(keys), staleness_field(read_from, max_staleness))
 
     async def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
         """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
