@@ -59,7 +59,9 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (*E
 	if err != nil || result.Row == nil {
 		return nil, cmp.Or(err, ErrNotFound)
 	}
-	return result.Row.entry(key), nil
+	found := result.Row.entry(key)
+	found.Value = result.raw
+	return found, nil
 }
 
 // GetJSON decodes the key's value into the document.
@@ -78,17 +80,19 @@ func (c *Client) Exists(ctx context.Context, key string, options ...ReadOption) 
 
 // MultiGet returns the rows in the order of the keys, and nil for an absent one. Use a transaction to read them at one
 // point in time.
-func (c *Client) MultiGet(ctx context.Context, keys []string, options ...ReadOption) (rows []*Entry, err error) {
+func (c *Client) MultiGet(ctx context.Context, keys []string, options ...ReadOption) ([]*Entry, error) {
+	return c.multiGet(ctx, keys, object{"max_staleness_ms": newRead("", options).MaxStaleness})
+}
+
+func (c *Client) multiGet(ctx context.Context, keys []string, fields object) (rows []*Entry, err error) {
 	for len(rows) < len(keys) {
-		body, _ := keysOf(keys[len(rows):])
-		body["max_staleness_ms"] = newRead("", options).MaxStaleness
+		body := keysObject(firstKeys(keys[len(rows):]))
+		maps.Copy(body, fields)
 		result, err := c.session.run(ctx, newCall("/v1/multi-get?", body))
 		if err != nil {
 			return nil, err
 		}
-		for _, one := range result.Rows {
-			rows = append(rows, one.entry(keys[len(rows)]))
-		}
+		rows = append(rows, entriesOf(result.Rows)...)
 	}
 	return rows, nil
 }

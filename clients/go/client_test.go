@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -63,6 +64,11 @@ func TestNaturalMistakesAreRejectedAndWriteNothing(t *testing.T) {
 		return nil
 	}), ErrInvalid)
 	expect(t, errorOf(kept.Get(key)), ErrInvalid)
+	expect(t, kv.Transact(background, func(tx *Tx) error {
+		tx.Require(nil)
+		tx.Put(key, nil)
+		return nil
+	}), ErrInvalid)
 	expect(t, errorOf(kv.Get(background, key)), ErrNotFound)
 }
 
@@ -130,6 +136,51 @@ func TestBinaryKeysAndManyRowsComeBackWhole(t *testing.T) {
 	check(kv.MultiGet(background, keys))
 	rows, _, err := kv.ScanPage(background, Prefix(prefix+"\xff"), "", Limit(5000))
 	check(rows, err)
+}
+
+func TestValuesOfAnyBytesAndSizeComeBackWhole(t *testing.T) {
+	kv, prefix := connect(t)
+	values := []string{"", "\n", "{\"index\":0}\n\n", strings.Repeat("\xff\n", 1<<19), strings.Repeat("x", 700_000)}
+	var keys []string
+	for number, value := range values {
+		keys = append(keys, fmt.Sprint(prefix, number))
+		expect(t, errorOf(kv.Put(background, keys[number], []byte(value))), nil)
+	}
+	view, err := kv.OpenView(background, Prefix(prefix))
+	expect(t, err, nil)
+	defer view.Close()
+	check := func(one *Entry, err error) {
+		if err != nil || one.Value == nil || string(one.Value) != values[slices.Index(keys, one.Key)] {
+			t.Errorf("a value is not the one that was written: %v", err)
+		}
+	}
+	inParallel(keys, func(key string) { check(kv.Get(background, key)) })
+	count := 0
+	for one, err := range view.Scan(background, All()) {
+		check(one, err)
+		count++
+	}
+	unsorted := []string{keys[4], keys[0], keys[3], keys[4], keys[1]}
+	rows, err := view.MultiGet(background, unsorted)
+	expect(t, err, nil)
+	hasKey := func(one *Entry, key string) bool { return one.Key == key }
+	if count != len(keys) || !slices.EqualFunc(rows, unsorted, hasKey) {
+		t.Fatalf("the view has %d rows, and has returned %d by key", count, len(rows))
+	}
+}
+
+func TestReadsSeeOwnWritesOnce(t *testing.T) {
+	kv, key := connect(t)
+	expect(t, kv.Transact(background, func(tx *Tx) error {
+		tx.Add(key, 2)
+		rows, err := tx.MultiGet([]string{key, key})
+		if err != nil || string(rows[0].Value)+string(rows[1].Value) != "22" {
+			t.Errorf("the rows are %v: %v", rows, err)
+		}
+		tx.Append(key, []byte("x"))
+		tx.Add(key, 1)
+		return errorOf(tx.Get(key))
+	}), ErrWrongValue)
 }
 
 func TestConcurrentCallersWithCancellationsKeepTheirSums(t *testing.T) {

@@ -9,9 +9,6 @@ import (
 	"time"
 )
 
-// A function that has a key's turn may be slow, or may wait for one of those behind it.
-const stallTime = 1500 * time.Millisecond
-
 // runs is what the runs of one transaction share.
 type runs struct {
 	session  *session
@@ -33,7 +30,7 @@ func (c *Client) Transact(ctx context.Context, work func(*Tx) error) error {
 		}
 	}()
 	for count := 1; ; count++ {
-		tx := &Tx{runs: r, rows: map[string]*Entry{}, writes: map[string][]*operation{}}
+		tx := &Tx{runs: r, isRead: map[string]bool{}, writes: map[string][]*operation{}}
 		if isFinal, err := tx.finish(work(tx)); isFinal {
 			return err
 		}
@@ -58,7 +55,7 @@ func (tx *Tx) finish(returned error) (isFinal bool, err error) {
 		// The function may have failed on reads from different moments.
 		return !errors.Is(tx.commit([]any{}), ErrConflict), failed
 	}
-	operations, updated := []any{}, []string(nil)
+	operations := []any{}
 	for _, lock := range tx.locks {
 		if isClosed(lock.lease.site.left) {
 			return true, failure(ErrLockLost, "another site has become the primary")
@@ -68,8 +65,9 @@ func (tx *Tx) finish(returned error) (isFinal bool, err error) {
 			"op": "check", "key": []byte(lock.name), "key_encoding": encoding, "revision": lock.Token,
 		})
 	}
+	var updated []string
 	for _, key := range slices.Sorted(maps.Keys(tx.writes)) {
-		if _, isRead := tx.rows[key]; isRead {
+		if tx.isRead[key] {
 			updated = append(updated, key)
 		}
 		for _, one := range tx.writes[key] {
@@ -86,9 +84,7 @@ func (tx *Tx) finish(returned error) (isFinal bool, err error) {
 func (tx *Tx) commit(operations []any) error {
 	turn := tx.runs.turn
 	tx.runs.turn = nil
-	// One read of one key needs no check against others.
-	isConsistent := !tx.hasScanned && len(tx.rows) <= 1
-	if len(operations) == 0 && turn == nil && isConsistent {
+	if len(operations) == 0 && turn == nil && !tx.needsCheck {
 		return nil
 	}
 	step := newWrite("/v1/transact?", object{
@@ -111,37 +107,4 @@ func (tx *Tx) commit(operations []any) error {
 		}
 	}
 	return failure(ErrClaimLost, "the job is completed already, or its claim has expired")
-}
-
-// waitForOthers lets the transactions of a client that update one key commit one after the other, since all but one
-// would fail. It returns whether it has waited, so that its reads are out of date.
-func (r *runs) waitForOthers(updated []string) bool {
-	s := r.session
-	if r.leave != nil || len(updated) == 0 {
-		return false
-	}
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	key := updated[max(0, slices.IndexFunc(updated, func(one string) bool { return s.updates[one] != nil }))]
-	shared := cmp.Or(s.updates[key], &gate{limit: 1})
-	s.updates[key] = shared
-	own := shared.enter(r.deadline, false)
-	r.leave = func() {
-		s.mutex.Lock()
-		defer s.mutex.Unlock()
-		if shared.leave(own); shared.count == 0 {
-			delete(s.updates, key)
-		}
-	}
-	mustWait := !isClosed(own.entered)
-	for !isClosed(own.entered) && r.ctx.Err() == nil && time.Since(shared.movedAt) < stallTime &&
-		time.Now().Before(r.deadline) {
-		s.mutex.Unlock()
-		select {
-		case <-own.entered:
-		case <-time.After(lookTime):
-		}
-		s.mutex.Lock()
-	}
-	return mustWait
 }

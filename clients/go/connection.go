@@ -121,13 +121,25 @@ func (c *connection) next() (*message, error) {
 		if err != nil {
 			return nil, err
 		}
-		if next := (&message{}); len(line) > 1 && c.status < 300 {
-			return next, json.Unmarshal(line, next)
-		} else if len(line) > 1 {
-			next.Problem = &problem{}
-			return next, json.Unmarshal(line, next.Problem)
+		// An empty line is a heartbeat.
+		if len(line) > 1 {
+			return c.decode(line)
 		}
 	}
+}
+
+func (c *connection) decode(line []byte) (*message, error) {
+	next := &message{}
+	if c.status >= 300 {
+		next.Problem = &problem{}
+		return next, json.Unmarshal(line, next.Problem)
+	}
+	if err := json.Unmarshal(line, next); err != nil || next.RawLength == nil {
+		return next, err
+	}
+	next.raw = make([]byte, *next.RawLength)
+	_, err := io.ReadFull(c.lines, next.raw)
+	return next, err
 }
 
 // finish reads the end of the response, since only then its socket serves the next request.

@@ -120,7 +120,7 @@ func (e *exchange) start(to *store) {
 	if e.session.sites.anySite {
 		headers.Set("Kv-Any-Site", "true")
 	}
-	if isCopy || first.isLasting() {
+	if isCopy || first.isLasting() || first.hasHeartbeats {
 		headers.Set("Kv-Heartbeat-Ms", "1000")
 	}
 	if first.isShared() {

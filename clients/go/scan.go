@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"context"
+	"encoding/binary"
 	"iter"
 	"math"
 	"net/url"
@@ -13,12 +14,15 @@ const (
 	// A caller may want only the first rows.
 	firstPageRows = 1000
 	pageRows      = 9999
+	recordBytes   = 28
 )
 
 type scanShape struct {
 	limit                 int
 	isReverse, isKeysOnly bool
 	delimiter             string
+	// view is the handle of the view that it reads, if any.
+	view string
 }
 
 // A ScanOption changes a scan.
@@ -54,8 +58,12 @@ func shapeOf(limit int, options []ScanOption) scanShape {
 
 // Scan reads a page at a time, so it is no snapshot. An error ends it.
 func (c *Client) Scan(ctx context.Context, keys Range, options ...ScanOption) iter.Seq2[*Entry, error] {
+	return c.scanAll(ctx, keys, shapeOf(math.MaxInt, options))
+}
+
+func (c *Client) scanAll(ctx context.Context, keys Range, shape scanShape) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) {
-		_, err := c.scan(ctx, keys, shapeOf(math.MaxInt, options), "", false, func(one *Entry) bool {
+		_, err := c.scan(ctx, keys, shape, "", false, func(one *Entry) bool {
 			return yield(one, nil)
 		})
 		if err != nil {
@@ -89,6 +97,9 @@ func (c *Client) scan(
 	} else if shape.delimiter != "" {
 		form = url.Values{"prefix": {keys.start}, "delimiter": {shape.delimiter}}
 	}
+	if shape.view != "" {
+		form.Set("view", shape.view)
+	}
 	setFlags(form, map[string]bool{
 		"packed": true, "reverse": shape.isReverse, "keys_only": shape.isKeysOnly, "look_ahead": looksAhead,
 	})
@@ -99,19 +110,28 @@ func (c *Client) scan(
 		if err != nil {
 			return "", err
 		}
-		packed, start := page.Packed, 0
-		for index, digits := range packed.Revisions {
-			revision, _ := strconv.ParseUint(digits, 10, 64)
-			middle, end := packed.Ends[2*index], packed.Ends[2*index+1]
-			ttl := time.Duration(packed.TTLs[index]) * time.Millisecond
-			if !take(&Entry{string(packed.Bytes[start:middle]), packed.Bytes[middle:end:end], revision, ttl}) {
+		for index := range page.Count {
+			if !take(unpack(page.raw, index)) {
 				return "", nil
 			}
-			start = end
 		}
-		if token, left = page.Continuation, left-len(packed.Revisions); token == "" {
+		token = page.Continuation
+		left -= page.Count
+		if token == "" {
 			break
 		}
 	}
 	return token, nil
+}
+
+// unpack reads a row of a packed page.
+func unpack(raw []byte, index int) *Entry {
+	record, order := raw[index*recordBytes:], binary.LittleEndian
+	start, middle, end := order.Uint32(record), order.Uint32(record[4:]), order.Uint32(record[8:])
+	return &Entry{
+		Key:      string(raw[start:middle]),
+		Value:    raw[middle:end:end],
+		Revision: order.Uint64(record[12:]),
+		TTL:      time.Duration(order.Uint64(record[20:])) * time.Millisecond,
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +34,8 @@ type call struct {
 	body          []byte
 	// An urgent call keeps or ends work that has begun, and does not wait for the limit of requests.
 	isUrgent, isWrite bool
+	// A call that may wait long at a healthy store must not look silent.
+	hasHeartbeats bool
 	// A write without an idempotency key is never copied.
 	idempotencyKey string
 	firstSent      int64
@@ -254,6 +257,10 @@ func (s *session) send(sent *exchange, own subject, linger time.Duration) {
 		case <-sent.gathered:
 		case <-time.After(linger):
 		}
+	}
+	if sent.first.isShared() {
+		// The callers that one response has woken should share the next request.
+		runtime.Gosched()
 	}
 	s.mutex.Lock()
 	turn := s.requests.enter(sent.first.deadline, sent.first.isUrgent)

@@ -3,9 +3,7 @@ package kvstore
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"math"
-	"math/big"
 	"slices"
 	"sync"
 )
@@ -15,7 +13,7 @@ import (
 type Tx struct {
 	runs          *runs
 	mutex         sync.Mutex
-	rows          map[string]*Entry
+	isRead        map[string]bool
 	writes        map[string][]*operation
 	locks         []*Lock
 	jobOperations []any
@@ -23,8 +21,10 @@ type Tx struct {
 	// No other site can check its proofs (Site law).
 	site *site
 	// err is the first failure of a read or write. Nothing commits after it, also if the function ignores it.
-	err                  error
-	hasScanned, hasEnded bool
+	err error
+	// One read of one key needs no check against others.
+	needsCheck bool
+	hasEnded   bool
 }
 
 var errEnded = failure(ErrInvalid, "the transaction has ended: use it only until its function returns")
@@ -38,7 +38,7 @@ func (tx *Tx) Get(key string) (*Entry, error) {
 func (tx *Tx) GetJSON(key string, document any) error {
 	found, err := tx.Get(key)
 	if err = decodeJSON(found, err, document); found != nil && err != nil {
-		tx.change(func() { tx.err = cmp.Or(tx.err, err) })
+		tx.fail(err)
 	}
 	return err
 }
@@ -51,67 +51,51 @@ func (tx *Tx) MultiGet(keys []string) (rows []*Entry, err error) {
 	if tx.hasEnded {
 		return nil, errEnded
 	}
-	unread := slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		_, isRead := tx.rows[key]
-		return isRead || (tx.writes[key] != nil && (tx.writes[key][0].Op == "put" || tx.writes[key][0].Op == "delete"))
-	})
-	for len(unread) > 0 {
-		body, _ := keysOf(unread)
-		read, err := tx.read(body)
+	for len(rows) < len(keys) {
+		asked := firstKeys(keys[len(rows):])
+		var writes []*operation
+		for _, key := range slices.Compact(slices.Sorted(slices.Values(asked))) {
+			writes = append(writes, tx.writes[key]...)
+			tx.isRead[key] = true
+		}
+		tx.needsCheck = len(tx.proofs) > 0 || len(keys) > 1
+		read, err := tx.read(keysObject(asked), writes)
 		if err != nil {
 			return nil, err
 		}
-		for _, one := range read.Rows {
-			tx.rows[unread[0]], unread = one.entry(unread[0]), unread[1:]
-		}
-	}
-	for _, key := range keys {
-		rows = append(rows, tx.afterWrites(key, tx.rows[key]))
+		rows = append(rows, entriesOf(read.Rows)...)
 	}
 	return rows, tx.err
 }
 
 // Scan takes [Limit] and [Reverse]. The transaction commits only if no row was added, changed or deleted since; with a
 // limit, up to the last row.
-func (tx *Tx) Scan(keys Range, options ...ScanOption) (rows []*Entry, err error) {
+func (tx *Tx) Scan(keys Range, options ...ScanOption) ([]*Entry, error) {
 	tx.mutex.Lock()
 	defer tx.mutex.Unlock()
-	shape := shapeOf(math.MaxInt32, options)
 	if tx.hasEnded {
 		return nil, errEnded
-	} else if shape.limit < 0 || shape.isKeysOnly || shape.delimiter != "" {
-		tx.err = cmp.Or(tx.err, failure(ErrInvalid, "a transaction's scan takes only Reverse, and a Limit from 0 on"))
-		return nil, tx.err
-	} else if shape.limit == 0 {
-		return nil, nil
 	}
-	found, asked, limit := map[string]*Entry{}, keys.object(), int64(min(shape.limit, math.MaxInt32))
-	for key, writes := range tx.writes {
+	shape := shapeOf(math.MaxInt32, options)
+	if shape.isKeysOnly || shape.delimiter != "" {
+		tx.err = cmp.Or(tx.err, failure(ErrInvalid, "a transaction's scan takes only Reverse and Limit"))
+		return nil, tx.err
+	}
+	var writes []*operation
+	for key, own := range tx.writes {
 		if keys.Contains(key) {
-			if found[key] = nil; writes[len(writes)-1].Op == "delete" {
-				limit++
-			}
+			writes = append(writes, own...)
 		}
 	}
-	if asked["reverse"], tx.hasScanned = shape.isReverse, true; shape.limit < math.MaxInt32 {
-		asked["limit"] = limit
-	}
-	read, err := tx.read(object{"ranges": []object{asked}})
+	asked := keys.object()
+	asked["limit"] = shape.limit
+	asked["reverse"] = shape.isReverse
+	tx.needsCheck = true
+	read, err := tx.read(object{"ranges": []object{asked}}, writes)
 	if err != nil {
 		return nil, err
 	}
-	for _, one := range read.Ranges[0].Rows {
-		found[one.key()] = one.entry(one.key())
-	}
-	for _, key := range slices.Sorted(maps.Keys(found)) {
-		if one := tx.afterWrites(key, found[key]); one != nil {
-			rows = append(rows, one)
-		}
-	}
-	if shape.isReverse {
-		slices.Reverse(rows)
-	}
-	return rows[:min(len(rows), shape.limit)], tx.err
+	return entriesOf(read.Ranges[0].Rows), tx.err
 }
 
 // Put takes [TTL] and [KeepTTL].
@@ -122,7 +106,7 @@ func (tx *Tx) Put(key string, value []byte, options ...WriteOption) {
 // PutJSON fails the transaction if the document has no JSON form.
 func (tx *Tx) PutJSON(key string, document any, options ...WriteOption) {
 	if value, err := json.Marshal(document); err != nil {
-		tx.change(func() { tx.err = cmp.Or(tx.err, failure(ErrInvalid, "%w", err)) })
+		tx.fail(failure(ErrInvalid, "%w", err))
 	} else {
 		tx.Put(key, value, options...)
 	}
@@ -152,6 +136,10 @@ func (tx *Tx) Enqueue(queue string, payload []byte, options ...EnqueueOption) st
 
 // Require lets the transaction commit only while the lock is held. Otherwise it fails with [ErrLockLost].
 func (tx *Tx) Require(lock *Lock) {
+	if lock == nil {
+		tx.fail(failure(ErrInvalid, "Require needs a lock, not nil"))
+		return
+	}
 	tx.change(func() { tx.locks = append(tx.locks, lock) })
 }
 
@@ -162,6 +150,10 @@ func (tx *Tx) change(apply func()) {
 		panic(errEnded)
 	}
 	apply()
+}
+
+func (tx *Tx) fail(err error) {
+	tx.change(func() { tx.err = cmp.Or(tx.err, err) })
 }
 
 func (tx *Tx) write(one *operation) {
@@ -176,13 +168,21 @@ func (tx *Tx) write(one *operation) {
 	})
 }
 
-func (tx *Tx) read(body object) (*message, error) {
+// read has the store apply the transaction's writes of the keys that it reads.
+func (tx *Tx) read(body object, writes []*operation) (*message, error) {
+	body["operations"] = writes
 	body["turn"] = tx.runs.turn
-	read, err := tx.send(newCall("/v1/read?", body))
-	if tx.err = cmp.Or(tx.err, err); err == nil {
-		tx.runs.turn, tx.proofs = read.Turn, append(tx.proofs, read.Proof)
+	step := newCall("/v1/read?", body)
+	// The copy of a read that waits for its turn could reserve the keys again after the commit.
+	step.hasHeartbeats = tx.runs.turn != nil
+	read, err := tx.send(step)
+	if err != nil {
+		tx.err = cmp.Or(tx.err, err)
+		return nil, err
 	}
-	return read, err
+	tx.runs.turn = read.Turn
+	tx.proofs = append(tx.proofs, read.Proof)
+	return read, nil
 }
 
 func (tx *Tx) send(step *call) (*message, error) {
@@ -190,36 +190,4 @@ func (tx *Tx) send(step *call) (*message, error) {
 	result, err := tx.runs.session.run(tx.runs.ctx, step)
 	tx.site = cmp.Or(tx.site, step.site)
 	return result, err
-}
-
-// afterWrites returns a copy of what the transaction sees of a key.
-func (tx *Tx) afterWrites(key string, stored *Entry) *Entry {
-	seen, exists := Entry{Key: key}, stored != nil
-	if exists {
-		seen = Entry{key, slices.Clone(stored.Value), stored.Revision, stored.TTL}
-	}
-	for _, one := range tx.writes[key] {
-		switch sum, isNumber := new(big.Int), true; one.Op {
-		case "put":
-			seen.Value = slices.Clone(*one.Value)
-		case "delete":
-			seen.Value = nil
-		case "append":
-			seen.Value = append(seen.Value, *one.Value...)
-		case "add":
-			if exists {
-				_, isNumber = sum.SetString(string(seen.Value), 10)
-			}
-			if !isNumber {
-				tx.err = cmp.Or(tx.err, failure(ErrWrongValue, "the value of %q is not an integer", key))
-				return nil
-			}
-			seen.Value = sum.Add(sum, big.NewInt(*one.By)).Append(nil, 10)
-		}
-		exists, seen.Revision, seen.TTL = one.Op != "delete", 0, 0
-	}
-	if !exists {
-		return nil
-	}
-	return &seen
 }

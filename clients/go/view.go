@@ -3,22 +3,24 @@ package kvstore
 import (
 	"context"
 	"iter"
-	"slices"
+	"math"
 	"time"
 )
 
 // Stores end a view after 20 s without a word.
 const keepTime = 5 * time.Second
 
+var errViewClosed = failure(ErrInvalid, "the view or its client is closed")
+
 // A View is a snapshot read of a range. Close it soon, since stores keep overwritten data for it.
 type View struct {
 	// Cursor lets a watch deliver the changes after the view.
 	Cursor string
 
-	session *session
-	handle  string
-	open    context.Context
-	close   context.CancelFunc
+	client *Client
+	handle string
+	open   context.Context
+	close  context.CancelFunc
 }
 
 // OpenView pauses the writes to the range while it opens.
@@ -27,7 +29,7 @@ func (c *Client) OpenView(ctx context.Context, keys Range) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &View{Cursor: opened.Cursor, session: c.session, handle: opened.View}
+	v := &View{Cursor: opened.Cursor, client: c, handle: opened.View}
 	v.open, v.close = context.WithCancel(c.session.open)
 	go func() {
 		for pause(v.open, keepTime) {
@@ -43,48 +45,19 @@ func (v *View) Get(ctx context.Context, key string) (*Entry, error) {
 }
 
 // MultiGet returns the rows in the order of the keys, and nil for an absent one.
-func (v *View) MultiGet(ctx context.Context, keys []string) (rows []*Entry, err error) {
-	found := map[string]*Entry{}
-	for left := slices.Sorted(slices.Values(keys)); len(left) > 0; {
-		body, count := keysOf(left)
-		page, err := v.read(ctx, body)
-		if err != nil {
-			return nil, err
-		}
-		for _, one := range page.Rows {
-			found[one.key()] = one.entry(one.key())
-		}
-		if page.Next != nil {
-			count, _ = slices.BinarySearch(left, string(decoded(page.Next, page.NextEncoding)))
-		}
-		left = left[count:]
+func (v *View) MultiGet(ctx context.Context, keys []string) ([]*Entry, error) {
+	if v.open.Err() != nil {
+		return nil, errViewClosed
 	}
-	for _, key := range keys {
-		rows = append(rows, found[key])
-	}
-	return rows, nil
+	return v.client.multiGet(ctx, keys, object{"view": v.handle})
 }
 
 // Scan yields the view's rows in the range. An error ends it.
 func (v *View) Scan(ctx context.Context, keys Range) iter.Seq2[*Entry, error] {
-	return func(yield func(*Entry, error) bool) {
-		for left := keys; ; {
-			page, err := v.read(ctx, left.object())
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, one := range page.Rows {
-				if !yield(one.entry(one.key()), nil) {
-					return
-				}
-			}
-			if page.Next == nil {
-				return
-			}
-			left.start = string(decoded(page.Next, page.NextEncoding))
-		}
+	if v.open.Err() != nil {
+		return func(yield func(*Entry, error) bool) { yield(nil, errViewClosed) }
 	}
+	return v.client.scanAll(ctx, keys, scanShape{limit: math.MaxInt, view: v.handle})
 }
 
 // Close ends the view.
@@ -93,17 +66,9 @@ func (v *View) Close() {
 	v.tell("close", time.Second)
 }
 
-func (v *View) read(ctx context.Context, body object) (*message, error) {
-	if v.open.Err() != nil {
-		return nil, failure(ErrInvalid, "the view or its client is closed")
-	}
-	body["view"] = v.handle
-	return v.session.run(ctx, newCall("/v1/views/read?", body))
-}
-
 // If tell fails, the view expires by itself, and its next read says so.
 func (v *View) tell(what string, timeout time.Duration) {
 	told := newCall("/v1/views/"+what+"?", object{"view": v.handle})
 	told.isUrgent, told.timeout = true, timeout
-	_, _ = v.session.run(context.Background(), told)
+	_, _ = v.client.session.run(context.Background(), told)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	batchRoute = "/v1/batch?"
+	batchRoute = "/v1/batch?packed&"
 	renewRoute = "/v1/renew?"
 	watchRoute = "/v1/watch?"
 	encoding   = "base64"
@@ -102,9 +102,6 @@ func (r *row) key() string {
 }
 
 func (r *row) entry(key string) *Entry {
-	if r == nil {
-		return nil
-	}
 	return &Entry{key, decoded(r.Value, r.ValueEncoding), r.Revision, time.Duration(r.TTL) * time.Millisecond}
 }
 
@@ -119,15 +116,12 @@ type message struct {
 	Previous json.RawMessage
 	Rows     []*row
 	Ranges   []struct{ Rows []*row }
-	Packed   *struct {
-		Bytes     []byte
-		Ends      []int
-		Revisions []string
-		TTLs      []int64 `json:"ttls_ms"`
-	}
+	// RawLength is that of raw, which follows the line in a packed response.
+	RawLength                         *uint32 `json:"raw"`
+	raw                               []byte
+	Count                             int
 	Continuation, Proof, View, Cursor string
-	Turn, Next                        *string
-	NextEncoding                      string `json:"next_encoding"`
+	Turn                              *string
 	Changes                           []row
 	IsCurrent                         bool `json:"is_current"`
 	IsFolded                          bool `json:"is_folded"`
@@ -151,13 +145,32 @@ type siteReport struct {
 	Partners      []string
 }
 
-// keysOf has the first keys, as many as one request takes, and returns their count.
-func keysOf(keys []string) (object, int) {
-	var page [][]byte
-	for size := 0; len(page) < min(len(keys), 1000) && size < 1<<20; size += len(page[len(page)-1]) {
-		page = append(page, []byte(keys[len(page)]))
+// entriesOf has nil for an absent key.
+func entriesOf(rows []*row) []*Entry {
+	entries := make([]*Entry, len(rows))
+	for index, one := range rows {
+		if one != nil {
+			entries[index] = one.entry(one.key())
+		}
 	}
-	return object{"keys": page, "key_encoding": encoding}, len(page)
+	return entries
+}
+
+// firstKeys returns as many as one request takes.
+func firstKeys(keys []string) []string {
+	count := 0
+	for size := 0; count < min(len(keys), 1000) && size < 1<<20; count++ {
+		size += len(keys[count])
+	}
+	return keys[:count]
+}
+
+func keysObject(keys []string) object {
+	encoded := make([][]byte, len(keys))
+	for index, key := range keys {
+		encoded[index] = []byte(key)
+	}
+	return object{"keys": encoded, "key_encoding": encoding}
 }
 
 // setFlags leaves out those that are false.

@@ -181,23 +181,6 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
 
     private static string Enqueue(string queue) => $"{{'op':'enqueue','queue':'{queue}','id':'{1:x32}','value':''}}";
 
-    private static IEnumerable<(string Query, string Body, bool Allowed)> ViewCasesOf(ApiRoute route, string user)
-    {
-        bool Views((string A, string B) at) => Has(user, AccessRight.View) && Has(user, AccessRight.Read, at);
-        string view = Routing.ViewHandle.Write([new(1, default, default, new() { Region = new() }, storeIds: [])]);
-        return route.Operation switch
-        {
-            "open_view" => Ranges.Select(at => ("", $"{{{Bounds(at)},'age_ms':1000}}", Views(at))),
-            "read_view" =>
-            [
-                .. Ranges.Select(at => ("", $"{{'view':'{view}',{Bounds(at)}}}", Views(at))),
-                .. Keys.Select(key => ("", $"{{'view':'{view}','key_encoding':'hex','keys':['{Hex(key)}']}}",
-                    Has(user, AccessRight.View) && Has(user, AccessRight.Read, key))),
-            ],
-            _ => [("", $"{{'view':'{view}'}}", Has(user, AccessRight.View))],
-        };
-    }
-
     /// <summary>The query and the body of each case. A route that is not named here fails the test.</summary>
     private static IEnumerable<(string Query, string Body, bool Allowed)> CasesOf(ApiRoute route, string user)
     {
@@ -205,6 +188,8 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         bool Writes(string key) => Has(user, AccessRight.Write, key);
         string[] queues = ["A", "a", "b", "d"];
         bool Works(string queue) => Writes(queue + "#");
+        bool Views((string A, string B) at) => Has(user, AccessRight.View) && Has(user, AccessRight.Read, at);
+        string view = Routing.ViewHandle.Write([new(1, default, default, new() { Region = new() }, storeIds: [])]);
         return route.Operation switch
         {
             "acquire" => Keys.Select(key => ("", $"{{{Holder(key)}}}", Writes(key))),
@@ -217,19 +202,28 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                     ("", $"{{'calls':[{{'op':'renew_job','job':'{Job(queue)}'}}]}}", Reads(queue + "#"))),
             ],
             "poll_jobs" => queues.Select(queue => ("wait_ms=1", $"{{'queue':'{queue}'}}", Works(queue))),
-            "open_view" or "read_view" or "keep_view" or "close_view" => ViewCasesOf(route, user),
+            "open_view" => Ranges.Select(at => ("", $"{{{Bounds(at)},'age_ms':1000}}", Views(at))),
+            "keep_view" or "close_view" => [("", $"{{'view':'{view}'}}", Has(user, AccessRight.View))],
             "openapi" or "cluster" => [("", "", Has(user, AccessRight.Any))],
             "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
             "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
             "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
-            "scan" or "watch" =>
+            "scan" =>
+                from at in Ranges
+                from ofView in (bool[])[false, true]
+                select ($"start={Url(at.A)}&end={Url(at.B)}" + (ofView ? $"&view={Url(view)}" : ""), "",
+                    ofView ? Views(at) : Has(user, AccessRight.Read, at)),
+            "watch" =>
                 Ranges.Select(at => ($"start={Url(at.A)}&end={Url(at.B)}", "", Has(user, AccessRight.Read, at))),
             "delete_range" =>
                 from at in Ranges
                 let bounds = (at.A == "" ? "" : $"start={Url(at.A)}&") + (at.B == "" ? "" : $"end={Url(at.B)}")
                 select (bounds == "" ? "all=true" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
-            "multi_get" => Keys.Select(
-                key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
+            "multi_get" =>
+                from key in Keys
+                from ofView in (string[])["", $",'view':'{view}'"]
+                select ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']{ofView}}}",
+                    Reads("a") && Reads(key) && (ofView == "" || Has(user, AccessRight.View))),
             "batch" =>
             [
                 .. from key in Keys

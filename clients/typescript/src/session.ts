@@ -37,6 +37,8 @@ export class Session {
   isClosed = false;
   readonly timeoutMs: number;
   readonly sites: Sites;
+  /** A gate for each key that a transaction commits. */
+  readonly updates = new Map<string, Gate>();
   readonly log: (message: string) => void;
   readonly #requests = new Gate(REQUESTS_MAX);
   readonly #gathering = new Map<string, Exchange>();

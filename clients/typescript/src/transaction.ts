@@ -4,6 +4,7 @@ import { type EnqueueOptions, newJob } from "./queue.js";
 import { checkedLimit, readKeys, type ScanOptions, toKeys } from "./scan.js";
 import type { Session } from "./session.js";
 import type { Site } from "./sites.js";
+import { KeyTurn } from "./turns.js";
 import {
   type Data,
   type Entry,
@@ -29,11 +30,14 @@ function nameOf(key: Data): string {
 /** One run of a transaction's function. Its writes are buffered, and its reads see them. */
 export class Transaction {
   readonly #writes = new Map<string, Fields[]>();
+  readonly #readNames = new Set<string>();
   readonly #locks = new Set<Lock>();
   readonly #jobOperations: Fields[] = [];
   readonly #proofs: string[] = [];
   /** No other site can check its proofs (Site law). */
   #site?: Site;
+  /** Such a failure tells of a stored value, and has no proof. So nothing commits after it. */
+  #wrongValue?: unknown;
   #openReadCount = 0;
   #readKeyCount = 0;
   #hasScanned = false;
@@ -66,6 +70,7 @@ export class Transaction {
     this.#readKeyCount += wanted.length;
     // A later page must not see writes that follow this call.
     const writes = new Map(wanted.map(nameOf).map((name) => [name, this.#writes.get(name)]));
+    for (const name of writes.keys()) this.#readNames.add(name);
     return readKeys(wanted, (fields, page) => {
       const names = [...new Set(page.map(nameOf))];
       const operations = names.flatMap((name) => writes.get(name) ?? []);
@@ -133,12 +138,17 @@ export class Transaction {
   }
 
   /** @internal False = a conflict. */
-  async commit(): Promise<boolean> {
+  async commit(keyTurn: KeyTurn): Promise<boolean> {
     this.#hasEnded = true;
     ensure(
       this.#openReadCount === 0,
       "the transaction's function returned during a read: await it. Nothing was written",
     );
+    if (this.#wrongValue) {
+      if (await this.abort(this.#wrongValue)) throw this.#wrongValue;
+      return false;
+    }
+    if (await keyTurn.take([...this.#writes.keys()].filter((name) => this.#readNames.has(name)))) return false;
     const checks = [...this.#locks].map((lock) => {
       if (lock.lease.grant.site.isLeft) throw new KvError("lock_lost", "another site has become the primary");
       this.#site ??= lock.lease.grant.site;
@@ -192,6 +202,9 @@ export class Transaction {
       if (!this.#hasEnded) this.turn = read.turn ?? undefined;
       this.#proofs.push(read.proof);
       return read;
+    } catch (error) {
+      if (hasKind(error, "wrong_value")) this.#wrongValue = error;
+      throw error;
     } finally {
       this.#openReadCount--;
     }
@@ -217,18 +230,23 @@ export async function transact<T>(
   signal?: AbortSignal,
 ): Promise<T> {
   const deadline = now() + session.timeoutMs;
+  const keyTurn = new KeyTurn(session.updates, deadline, signal);
   let turn: string | undefined;
-  for (let count = 1; ; count++) {
-    const tx = new Transaction(session, signal, turn);
-    let returned: { result: T } | undefined;
-    try {
-      returned = { result: await work(tx) };
-    } catch (error) {
-      if (await tx.abort(error)) throw error;
+  try {
+    for (let count = 1; ; count++) {
+      const tx = new Transaction(session, signal, turn);
+      let returned: { result: T } | undefined;
+      try {
+        returned = { result: await work(tx) };
+      } catch (error) {
+        if (await tx.abort(error)) throw error;
+      }
+      if (returned && (await tx.commit(keyTurn))) return returned.result;
+      turn = tx.turn;
+      if (count > 1) await pause(backOffMs(count - 2));
+      if (now() >= deadline) throw new KvError("conflict", `the transaction conflicted ${count} times`);
     }
-    if (returned && (await tx.commit())) return returned.result;
-    turn = tx.turn;
-    if (count > 1) await pause(backOffMs(count - 2));
-    if (now() >= deadline) throw new KvError("conflict", `the transaction conflicted ${count} times`);
+  } finally {
+    keyTurn.leave?.();
   }
 }

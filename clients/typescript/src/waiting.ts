@@ -40,15 +40,21 @@ export function backOffMs(attempt: number): number {
   return Math.random() * 2 ** Math.min(attempt + 1, 9);
 }
 
+export interface Turn {
+  entered: Latch;
+  /** Ends the turn, or the wait for it. */
+  leave(): void;
+}
+
 /** Lets a number of callers in. The oldest goes first, or the newest while the oldest is short of time. */
 export class Gate {
   count = 0;
+  movedAt = 0;
   readonly #waiting: { entered: Latch; lateAt: number }[] = [];
 
   constructor(public limit: number) {}
 
-  /** `leave` ends the turn, or the wait for it. */
-  enter(deadline: number, isUrgent = false): { entered: Latch; leave(): void } {
+  enter(deadline: number, isUrgent = false): Turn {
     const waiter = { entered: new Latch(), lateAt: (now() + deadline) / 2 };
     if (isUrgent || this.count + 1 <= this.limit) this.#admit(waiter.entered);
     else this.#waiting.push(waiter);
@@ -65,6 +71,7 @@ export class Gate {
 
   #admit(entered: Latch): void {
     this.count++;
+    this.movedAt = now();
     entered.set();
   }
 }

@@ -117,12 +117,14 @@ test("a transaction reads its own writes", async () => {
   });
   assert.deepEqual(texts(await collect(kv.scan(prefix))), ["30", "kept", "1", "new"]);
   for (const read of ["get", "scan"] as const) {
-    await kv.transact(async (tx) => {
+    const ignoringTheFailure = kv.transact(async (tx) => {
       tx.add(`${prefix}e`);
       await assert.rejects(tx[read](`${prefix}e`), { kind: "wrong_value" });
       tx.put(`${prefix}e`, "text");
     });
+    await assert.rejects(ignoringTheFailure, { kind: "wrong_value" });
   }
+  assert.equal(await kv.getText(`${prefix}e`), "new");
 });
 
 test("a transaction whose two reads of a key differ runs again", async () => {
@@ -135,23 +137,25 @@ test("a transaction whose two reads of a key differ runs again", async () => {
   assert.deepEqual(seen, ["new", "new"]);
 });
 
-test("updates of one key take turns, and a long wait for a turn is not copied", async (t) => {
+test("updates of one key all commit, and a read that waits for its turn asks for heartbeats", async (t) => {
   const key = randomUUID();
-  let [readCount, runCount] = [0, 0];
+  let sent = "";
   const client = await proxied(t, (piece) => {
-    if (piece.includes("/v1/read")) readCount++;
+    sent += piece;
     return true;
   });
   const increment = async (tx: Transaction): Promise<void> => {
-    runCount++;
-    const number = Number((await tx.getText(key)) ?? 0);
-    await setTimeout(100);
-    tx.put(key, `${number + 1}`);
+    tx.put(key, `${Number((await tx.getText(key)) ?? 0) + 1}`);
   };
-  await Promise.all(Array.from({ length: 50 }, () => client.transact(increment)));
-  assert.equal(await kv.getText(key), "50");
-  // Without heartbeats, about 25 reads are copied.
-  assert.ok(readCount < runCount + 10, `${readCount} reads in ${runCount} runs`);
+  let runCount = 0;
+  await client.transact(async (tx) => {
+    await increment(tx);
+    if (++runCount === 1) await kv.add(key);
+  });
+  const waiting = sent.split("POST ").filter((one) => one.startsWith("/v1/read") && one.includes('"turn":"'));
+  assert.ok(waiting.length > 0 && waiting.every((one) => one.includes("Kv-Heartbeat-Ms")));
+  await Promise.all(Array.from({ length: 200 }, () => client.transact(increment)));
+  assert.equal(await kv.getText(key), "202");
 });
 
 test("a view returns more than a page, and keys in any order", async () => {

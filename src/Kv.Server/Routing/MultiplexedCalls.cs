@@ -1,6 +1,6 @@
 // Owns the independent calls of one request. Each is admitted, checked and counted as if it had come alone (Access,
-// Share and Memory laws), and none waits for another. Once a call has begun, no GatewayException ends the stream: its
-// kind would tell the client that nothing was done.
+// Share and Memory laws), and a slow one delays no other's result beyond GatherTime. Once a call has begun, no
+// GatewayException ends the stream: its kind would tell the client that nothing was done.
 using Kv.Server.Admission;
 using Microsoft.AspNetCore.Http;
 
@@ -35,6 +35,12 @@ internal sealed class MultiplexedCalls<T>(
     /// <summary>A message ends with the result that reaches this size.</summary>
     private const int MessageBytesTarget = 256 * 1024;
 
+    /// <summary>
+    /// A result waits so long for the others. Each message costs both sides a system call, and the callers that one
+    /// message wakes share their next request.
+    /// </summary>
+    private static readonly TimeSpan GatherTime = TimeSpan.FromMilliseconds(2);
+
     private readonly PortCall _carrier = PortCall.Of(http);
     private readonly List<Task<CallResult<T>>> _unsent = [];
     private PortCall[] _ports = [];
@@ -62,11 +68,16 @@ internal sealed class MultiplexedCalls<T>(
         try
         {
             _unsent.AddRange(calls.Select(RunOneAsync));
+            Task all = Task.WhenAll(_unsent.Cast<Task>());
             while (_unsent.Count > 0)
             {
-                // Results that are about to arrive share the message.
                 await Task.WhenAny(_unsent);
-                await Task.Yield();
+                if (!all.IsCompleted && ReadyBytes() < MessageBytesTarget)
+                {
+                    await all.WaitAsync(GatherTime, router.Clock, CancellationToken.None)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+
                 await SendReadyAsync(send);
             }
         }
@@ -98,6 +109,9 @@ internal sealed class MultiplexedCalls<T>(
             return new CallResult<T>(index, Result: default, Bytes: 0, failure);
         }
     }
+
+    private long ReadyBytes() =>
+        _unsent.Sum(static one => one.IsCompletedSuccessfully ? one.Result.Bytes : 0);
 
     private async Task SendReadyAsync(Func<List<CallResult<T>>, Task> send)
     {

@@ -80,6 +80,11 @@ internal static class RoutedReads
         return call.Charge(response);
     }
 
+    /// <summary>Null = the key is absent.</summary>
+    public static KeyValue? RowOf(ByteString key, GetResult read) => read.Found
+        ? new KeyValue { Key = key, Value = read.Value, Revision = read.Revision, TtlMs = read.TtlMs }
+        : null;
+
     /// <summary>False = memory is short, and the call holds too much already to wait for more.</summary>
     private static async ValueTask<bool> TryRunAsync(RoutedCall call, RegionOperation read, bool mayReadLess)
     {

@@ -9,10 +9,19 @@ using Kv.Protocol.V1;
 
 namespace Kv.Server.Routing;
 
+/// <summary>What a read of a transaction has found.</summary>
+/// <param name="Rows">Of the first keys, as many as fit a response; null = absent.</param>
+/// <param name="Ranges">All that were asked for.</param>
+/// <param name="Proof">Of the stored rows that these depend on.</param>
+internal sealed record TransactionRead(List<KeyValue?> Rows, TransactionScan[] Ranges, string Proof);
+
 /// <param name="call">The read or the commit.</param>
 /// <param name="turn">From the transaction's last response; null = this is its first run.</param>
 internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
 {
+    /// <summary>A response ends when the written values that it repeats reach this size.</summary>
+    private const int RepeatedBytesTarget = 256 << 10;
+
     /// <summary>For the caller's next call.</summary>
     public TransactionTurn? Turn { get; private set; } = turn;
 
@@ -23,26 +32,28 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
 
     private long WaitedMs => Math.Clamp(NowMs - (Turn?.SinceUnixMs ?? NowMs), 0, RoutedCall.TimeoutMsMax);
 
-    /// <summary>Returns the results of the first keys, as many as fit a response, and of all ranges.</summary>
-    public async ValueTask<(IList<GetResult> Keys, TransactionScan[] Ranges)> ReadAsync(
-        ByteString[] keys, ScanShape[] ranges)
+    public async ValueTask<TransactionRead> ReadAsync(ByteString[] keys, ScanShape[] ranges, PendingWrites writes)
     {
         if (keys.Length + ranges.Length == 0 || ranges.Length > Limits.TransactionRangesMax)
         {
             throw GatewayException.Invalid($"a read takes keys, up to {Limits.TransactionRangesMax} ranges, or both");
         }
 
+        // Each range would repeat the written values.
+        if (ranges.Length > 1 && writes.All.Count > 0)
+        {
+            throw GatewayException.Invalid("a read with operations takes at most one range");
+        }
+
         await ReserveAsync();
-        IList<GetResult> read = keys.Length == 0
-            ? []
-            : (await call.MultiGetAsync(new MultiGetRequest { Keys = { keys } })).Results;
+        (List<KeyValue?> rows, List<(ByteString, GetResult)> proven) = await ReadKeysAsync(keys, writes);
 
         // The limits of a transaction bound the response, also if its ranges overlap.
         (int rowCount, long bytes) = (0, 0);
         List<TransactionScan> scans = [];
         foreach (ScanShape range in ranges)
         {
-            scans.Add(await ScanAsync(range));
+            scans.Add(await ScanAsync(range, writes));
             rowCount += scans[^1].Stored.Count;
             bytes += scans[^1].Stored.Sum(static row => (long)row.Key.Length + row.Value.Length);
             if (ScanLimits.Check(scans.Count, rowCount, bytes) is { } exceeded)
@@ -51,7 +62,7 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
             }
         }
 
-        return (read, [.. scans]);
+        return new TransactionRead(rows, [.. scans], Proofs.Write([.. proven], [.. scans]));
     }
 
     /// <summary>Null = a proof does not hold any more, and <see cref="Turn"/> is that of the next run.</summary>
@@ -157,12 +168,43 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
         return wrongValue is null ? response : throw wrongValue;
     }
 
-    private async ValueTask<TransactionScan> ScanAsync(ScanShape shape)
+    private async ValueTask<(List<KeyValue?> Rows, List<(ByteString, GetResult)> Proven)> ReadKeysAsync(
+        ByteString[] keys, PendingWrites writes)
+    {
+        IList<GetResult> stored = keys.Length == 0
+            ? []
+            : (await call.MultiGetAsync(new MultiGetRequest { Keys = { keys } })).Results;
+        List<KeyValue?> rows = [];
+        List<(ByteString, GetResult)> proven = [];
+        HashSet<ByteString> written = new(SeededKeys.Comparer);
+        long repeatedBytes = 0;
+        foreach ((ByteString key, GetResult read) in keys.Zip(stored))
+        {
+            (KeyValue? row, bool isReplaced) = writes.Apply(key, read);
+            rows.Add(row);
+            if (!isReplaced)
+            {
+                proven.Add((key, read));
+            }
+
+            // The request has reserved the memory of each written value once, but a key may be listed many times.
+            repeatedBytes += row is { Revision: 0 } && !written.Add(key) ? row.Value.Length : 0;
+            if (repeatedBytes >= RepeatedBytesTarget)
+            {
+                break;
+            }
+        }
+
+        call.Port.Keep(repeatedBytes);
+        return (rows, proven);
+    }
+
+    private async ValueTask<TransactionScan> ScanAsync(ScanShape shape, PendingWrites writes)
     {
         var asked = new ScanRequest { StartKey = ByteString.CopyFrom(shape.Range.Start.Span) };
         asked.EndKey = ByteString.CopyFrom(shape.Range.End.Span);
         await call.AdmitAsync(new Request { Scan = asked });
-        var scan = new TransactionScan(shape, writes: []);
+        var scan = new TransactionScan(shape, writes.All);
         while (!scan.IsDone)
         {
             // The owner of an intent may be waiting for the keys that were reserved.

@@ -9,9 +9,6 @@ using Kv.Protocol.Watching;
 
 namespace Kv.Server.Routing;
 
-/// <summary>Rows in key order. <paramref name="Next"/> is the first key that is not covered; null = none.</summary>
-internal sealed record ViewRows(List<KeyValue> Rows, ByteString? Next);
-
 internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
 {
     /// <summary>A response ends with the page that reaches this size.</summary>
@@ -36,33 +33,51 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
             : (await call.RunAsync(opening)).Parts;
     }
 
-    public async Task<ViewRows> ScanAsync(KeyInterval range)
+    /// <summary>A page that is not the last has at least one row.</summary>
+    public async Task<ScanResponse> ScanAsync(ScanRequest asked)
     {
-        range = range.And(Keys);
+        KeyInterval range = new KeyInterval(asked.StartKey, asked.EndKey).And(Keys);
         if (range.IsEmpty)
         {
-            return new ViewRows([], Next: null);
+            return new ScanResponse();
         }
 
         await AdmitAsync(call, range);
-        return await ReadAsync(range, sorted: null);
+        await PrepareReadsAsync();
+        return await ReadAsync(range, sorted: null, asked.Limit);
     }
 
-    /// <summary>Returns the rows of those keys that exist.</summary>
-    public async Task<ViewRows> GetAsync(IEnumerable<ByteString> keys, Limits limits)
+    /// <summary>Returns the rows of the first keys, as many as fit a response; null = the key was absent.</summary>
+    public async Task<KeyValue?[]> GetAsync(IList<ByteString> keys, Limits limits)
     {
-        ByteString[] sorted = ViewReader.Sort(keys.Distinct(SeededKeys.Comparer));
-        if (sorted.Length == 0 || sorted.Length > limits.MultiGetCountMax)
+        if (keys.Count == 0 || keys.Count > limits.MultiGetCountMax)
         {
             throw GatewayException.Invalid($"give 1 to {limits.MultiGetCountMax} keys (limits.multiGetCountMax)");
         }
 
         await call.AdmitAsync(new Request { View = new ViewStep() });
-        await call.AdmitAsync(new Request { MultiGet = new() { Keys = { sorted } } });
+        await call.AdmitAsync(new Request { MultiGet = new() { Keys = { keys } } });
         KeyInterval all = Keys;
-        return Array.Find(sorted, key => key.IsEmpty || !all.Contains(key)) is { } outside
-            ? throw GatewayException.Invalid($"the key {KeyText.Of(outside.Span)} is outside the range of the view")
-            : await ReadAsync(new KeyInterval(sorted[0], After(sorted[^1])), sorted);
+        if (keys.FirstOrDefault(key => key.IsEmpty || !all.Contains(key)) is { } outside)
+        {
+            throw GatewayException.Invalid($"the key {KeyText.Of(outside.Span)} is outside the range of the view");
+        }
+
+        await PrepareReadsAsync();
+        for (int count = keys.Count; ;)
+        {
+            ByteString[] sorted = ViewReader.Sort(keys.Take(count).Distinct(SeededKeys.Comparer));
+            ScanResponse read = await ReadAsync(new KeyInterval(sorted[0], After(sorted[^1])), sorted, uint.MaxValue);
+            KeyValue?[] rows = InOrderOf(keys.Take(count), read);
+
+            // The stores read in key order, which need not be the caller's.
+            if (!read.More || 2 * rows.Length > read.Rows.Count)
+            {
+                return rows;
+            }
+
+            count = Math.Max(1, read.Rows.Count / 2);
+        }
     }
 
     public async Task TellAsync(bool keeps)
@@ -94,15 +109,40 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
         TimeoutMs = call.LeftMs,
     });
 
-    private async Task<ViewRows> ReadAsync(KeyInterval range, ByteString[]? sorted)
+    /// <summary>Ends before the first key that was not read, or when a repeated key fills the response.</summary>
+    private static KeyValue?[] InOrderOf(IEnumerable<ByteString> keys, ScanResponse read)
+    {
+        Dictionary<ByteString, KeyValue> found = read.Rows.ToDictionary(static row => row.Key, SeededKeys.Comparer);
+        List<KeyValue?> rows = [];
+        long bytes = 0;
+        foreach (ByteString key in keys)
+        {
+            if (bytes >= 2 * BytesTarget || (read.More && key.Span.SequenceCompareTo(read.NextKey.Span) >= 0))
+            {
+                break;
+            }
+
+            rows.Add(found.GetValueOrDefault(key));
+            bytes += rows[^1]?.Value.Length ?? 0;
+        }
+
+        return [.. rows];
+    }
+
+    private ValueTask PrepareReadsAsync()
     {
         // One page may have the largest value.
         GatewayException.ThrowIf(call.Port.TryReserve(2 * BytesTarget) ? null : call.Port.Reject());
-        await FindStoresAsync();
+        return FindStoresAsync();
+    }
+
+    private async Task<ScanResponse> ReadAsync(KeyInterval range, ByteString[]? sorted, uint rowsMax)
+    {
         var found = new ScanResponse();
         (int place, int listed, long bytes) = (0, 0, 0);
         ByteString? next = range.Start;
-        while (next is not null && bytes < BytesTarget && (bytes == 0 || call.LeftMs > call.TimeoutMs / 2))
+        while (next is not null && found.Rows.Count < rowsMax && bytes < BytesTarget
+            && (bytes == 0 || call.LeftMs > call.TimeoutMs / 2))
         {
             while (!ViewReader.KeysOf(parts[place]).IsBelowEnd(next))
             {
@@ -112,7 +152,7 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
             KeyInterval left = ViewReader.KeysOf(parts[place]).And(range with { Start = next });
             ByteString[] keys = sorted is null ? [] : ViewReader.TakePage(sorted, listed, left);
             left = keys is [.., var last] ? left with { End = After(last) } : left;
-            ViewPageOperation page = await ReadPageAsync(parts[place], left, keys);
+            ViewPageOperation page = await ReadPageAsync(parts[place], left, keys, rowsMax - (uint)found.Rows.Count);
             found.Rows.Add(page.Rows.Select(row => ToRow(row, page.Part)));
             bytes += page.Rows.Sum(static row => row.CalculateSize());
             next = page.NextKey is { } rest ? ByteString.CopyFrom(rest.Span) : left.End == range.End ? null : left.End;
@@ -123,13 +163,16 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
             }
         }
 
-        return new ViewRows([.. call.Charge(found).Rows], next);
+        found.More = next is not null;
+        found.NextKey = next ?? ByteString.Empty;
+        return call.Charge(found);
     }
 
     private static KeyValue ToRow(ViewRow row, ViewPart part) =>
         new() { Key = row.Key, Value = row.Value, Revision = row.Revision, TtlMs = part.TtlMsOf(row) };
 
-    private async Task<ViewPageOperation> ReadPageAsync(ViewPart part, KeyInterval range, ByteString[] keys)
+    private async Task<ViewPageOperation> ReadPageAsync(
+        ViewPart part, KeyInterval range, ByteString[] keys, uint rowsMax)
     {
         var page = new ViewPageOperation
         {
@@ -137,6 +180,7 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
             Start = range.Start.Memory,
             End = range.End.Memory,
             Keys = keys,
+            Limit = rowsMax,
             BytesMax = BytesTarget,
             TimeoutMs = call.LeftMs,
         };

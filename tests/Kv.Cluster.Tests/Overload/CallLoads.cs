@@ -144,12 +144,19 @@ internal static class CallLoads
             .Select(static i => $"{{'op':'touch','key':'{LargeKey(i).ToStringUtf8()}','ttl_ms':3600000}}");
         yield return Post("transact", "touches of stored values", $"{{'operations':[{string.Join(',', touches)}]}}");
         yield return Post("views/open", "views", "{'prefix':'large/','age_ms':2000}");
-        foreach (string call in (string[])["read", "keep", "close"])
+        foreach (string call in (string[])["keep", "close"])
         {
             var load = new Load(
                 $"POST /v1/views/{call}", "stored values", (data, _) => Json($"{{'view':'{data.ViewHandle}'}}"));
             yield return Large(load with { NeedsViewHandle = true });
         }
+
+        var scan = new Load(
+            "POST /v1/scan", "a view", (data, _) => Json($"view={Uri.EscapeDataString(data.ViewHandle)}"));
+        yield return Large(scan with { NeedsViewHandle = true });
+        string keys = string.Join(',', Enumerable.Repeat("'own'", 1_000));
+        string put = $"{{'op':'put','key':'own','value':'{new string('v', 100_000)}'}}";
+        yield return Large(Post("read", "own writes", $"{{'keys':[{keys}],'operations':[{put}]}}"));
     }
 
     private static Load Post(string route, string shape, string body) =>

@@ -30,6 +30,24 @@ public sealed class BatchTests(LibraryStore store) : IClassFixture<LibraryStore>
         Assert.Equal(value, await store.Kv.GetTextAsync(key, Token));
     }
 
+    [Theory]
+    [InlineData("batch?packed", """{"calls":[{"op":"get","key":"packed"}]}""", "0AFF")]
+    [InlineData("scan?packed", "prefix=packed", "1C0000002200000024000000{0}00000000000000007061636B65640AFF")]
+    public async Task PackedResponse_HasItsRawBytesAfterTheLine(string target, string body, string raw)
+    {
+        ulong revision = (await store.Kv.PutAsync("packed", new byte[] { 0x0A, 0xFF }, Token)).Revision;
+
+        using HttpResponseMessage response = await store.Http.PostAsync(target, new StringContent(body), Token);
+
+        byte[] bytes = await response.Content.ReadAsByteArrayAsync(Token);
+        int start = Array.IndexOf(bytes, (byte)'\n') + 1;
+        Assert.Equal("application/x-kv-packed-json", $"{response.Content.Headers.ContentType}");
+        Assert.Equal(bytes.Length - start, (int)JsonNode.Parse(bytes.AsSpan(0, start))!["raw"]!);
+        Assert.Equal(
+            raw.Replace("{0}", Convert.ToHexString(BitConverter.GetBytes(revision))),
+            Convert.ToHexString(bytes.AsSpan(start)));
+    }
+
     [Fact]
     public async Task Calls_FailAlone_AndAreAppliedOnceForTheirKeys()
     {

@@ -21,7 +21,7 @@ public sealed class ClientPortTests(LibraryStore store) : IClassFixture<LibraryS
     [InlineData("client", "1.1", "Sec-Kv-Client: ", 403)]
     [InlineData("client", "2.0", "Accept: */*", 403)]
     [InlineData("client", "1.1", "Host: any.example", 421)]
-    [InlineData("http", "1.1", "Sec-Kv-Client: a", 403)]
+    [InlineData("http", "1.1", "Sec-Kv-Client: a", 400)]
     [InlineData("http", "1.1", "Sec-Kv-Client: a|Host: any.example", 421)]
     public async Task Put_WithDefaultSettings_IsServedOnlyForALibraryAtTheClientPort(
         string port, string version, string headers, int status)

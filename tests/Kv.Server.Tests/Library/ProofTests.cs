@@ -41,6 +41,50 @@ public sealed class ProofTests(LibraryStore store) : IClassFixture<LibraryStore>
     }
 
     [Fact]
+    public async Task Read_WithOperations_ShowsThem_AndProvesOnlyWhatTheyDependOn()
+    {
+        await store.Kv.PutAsync(_room + "a", "1", Token);
+        await store.Kv.PutAsync(_room + "b", "1", Token);
+        await store.Kv.PutAsync(_room + "c", "1", Token);
+        string operations = $"'operations':[{{'op':'delete','key':'{_room}a'}},{{'op':'add','key':'{_room}b','by':4}},"
+            + $"{{'op':'put','key':'{_room}0','value':'x'}},{{'op':'append','key':'{_room}0','value':'y'}}]";
+
+        JsonNode replaced = await ReadAsync($"'keys':['{_room}a','{_room}0'],{operations}");
+        JsonNode added = await ReadAsync($"'keys':['{_room}b'],{operations}");
+        JsonNode scanned =
+            (await ReadAsync($"'ranges':[{{'prefix':'{_room}','limit':3}}],{operations}"))["ranges"]![0]!;
+
+        Assert.Equal(["@", "xy@0"], Describe(replaced));
+        Assert.Equal(["5@0"], Describe(added));
+        Assert.Equal(["xy@0", "5@0", $"1@{scanned["rows"]![2]!["revision"]}"], Describe(scanned));
+        await store.Kv.PutAsync(_room + "a", "2", Token);
+        await store.Kv.PutAsync(_room + "b", "2", Token);
+        Assert.Equal("committed", await CommitAsync([replaced], Put("d")));
+        Assert.Equal("conflict", await CommitAsync([added], Put("d")));
+
+        static IEnumerable<string> Describe(JsonNode read) =>
+            read["rows"]!.AsArray().Select(static row => $"{row?["value"]}@{row?["revision"]}");
+    }
+
+    [Theory]
+    [InlineData("'keys':['k'],'operations':[{'op':'put','key':'k','value':'x'},{'op':'add','key':'k'}]", "wrong_value")]
+    [InlineData("'keys':['k'],'operations':[{'op':'check','key':'k','absent':true}]", "invalid")]
+    [InlineData("'ranges':[{},{}],'operations':[{'op':'delete','key':'k'}]", "invalid")]
+    public async Task Read_WithOperationsThatItCannotShow_IsRejected(string fields, string kind) =>
+        Assert.Equal(kind, $"{(await store.CallAsync("read", $"{{{fields}}}"))["kind"]}");
+
+    [Fact]
+    public async Task Read_OfOneLargeWriteManyTimes_ReturnsOnlyTheFirstKeys()
+    {
+        string keys = string.Join(',', Enumerable.Repeat("'k'", 1_000));
+
+        JsonNode read = await ReadAsync(
+            $"'keys':[{keys}],'operations':[{{'op':'put','key':'k','value':'{new string('v', 100_000)}'}}]");
+
+        Assert.Equal((4, true), (read["rows"]!.AsArray().Count, (bool)read["more"]!));
+    }
+
+    [Fact]
     public async Task LockThatWasLost_FailsTheCondition_AndAChangedReadConflicts()
     {
         await store.Kv.PutAsync(_room + "lock", "", Token);

@@ -24,6 +24,6 @@ public sealed class ViewHandleTests(LibraryStore store) : IClassFixture<LibraryS
     {
         string view = ViewHandle.Write([new(1, default, default, new() { Region = new() { Id = 3 } }, storeIds: [1])]);
 
-        Assert.Equal("view_lost", $"{(await store.CallAsync("views/read", $"{{'view':'{view}'}}"))["kind"]}");
+        Assert.Equal("view_lost", $"{(await store.CallAsync("scan", $"view={Uri.EscapeDataString(view)}"))["kind"]}");
     }
 }

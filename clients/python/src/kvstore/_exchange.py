@@ -38,6 +38,7 @@ class Route(NamedTuple):
     is_urgent: bool = False  # It keeps or ends work that has begun, and waits for no connection.
     is_lasting: bool = False  # A long poll or a stream.
     is_copied: bool = True
+    has_heartbeats: bool = False  # It may wait long at a healthy store, which must not look silent.
     is_packed: bool = False  # Raw bytes may follow a line of its response.
 
 
@@ -219,7 +220,8 @@ class Exchange:
         if not (calls := list(self._open)):
             return
         is_copy = bool(self._attempts)
-        request = self._request_of(calls, store, has_heartbeats=is_copy or self._route.is_lasting)
+        has_heartbeats = is_copy or self._route.is_lasting or self._route.has_heartbeats
+        request = self._request_of(calls, store, has_heartbeats=has_heartbeats)
         is_quick = (is_copy or self._route is CLUSTER) and len(request) < _SHARED_BYTES_MAX
         silence = min(self._silence, _COPY_SILENCE_SECONDS) if is_quick else self._silence
         self._last_store, self._copy_at = store, time.monotonic() + silence

@@ -173,6 +173,9 @@ class BaseTransaction:
 
     async def _read(self, fields: bytes) -> Message:
         route = _READ if self._proofs else _FIRST_READ
+        if self._runs.turn:
+            # The copy of a read that waits for its turn could reserve the keys again after the commit.
+            route = route._replace(has_heartbeats=True)
         read = await self._call(route, b'{%b,"turn":%b}' % (fields, to_json(self._runs.turn)))
         if not self._has_ended:
             self._runs.turn = read["turn"]

@@ -110,7 +110,7 @@ internal sealed class TransactionScan : IScanResult
             };
         }
 
-        byte[]? value = KeysOnly ? [] : row.Writes.Aggregate(row.Stored?.Value.ToByteArray(), OwnWrites.Change);
+        byte[]? value = KeysOnly ? [] : OwnWrites.ValueAfter(row.Stored?.Value.ToByteArray(), row.Writes);
         return new KeyValueEntry(key, value, Revision: 0)
         {
             TimeToLive = Results.ToTimeToLive(row.Writes.Aggregate(row.Stored?.TtlMs, OwnWrites.ChangeTtl) ?? 0),

@@ -187,6 +187,6 @@ internal sealed class TransactionState(
     /// <summary>Returns a new array, which the caller may change.</summary>
     private byte[]? WithWrites(ByteString key, byte[]? held) =>
         _written.TryGetValue(key, out List<Mutation>? writes)
-            ? writes.Aggregate(held, OwnWrites.Change)
+            ? OwnWrites.ValueAfter(held, writes)
             : held?.AsSpan().ToArray();
 }

@@ -39,6 +39,9 @@ internal sealed class ViewPageOperation : ClientOperation
     /// <summary>Only the keys that have a lease.</summary>
     internal bool LeasesOnly { get; init; }
 
+    /// <summary>Of rows; 0 = the store's.</summary>
+    internal uint Limit { get; init; }
+
     /// <summary>0 = less than a store would give: others wait behind each page, and there are many.</summary>
     internal uint BytesMax { get; init; }
 
@@ -100,6 +103,7 @@ internal sealed class ViewPageOperation : ClientOperation
             EndKey = ByteString.CopyFrom(End.Span),
             Sequences = Sequences,
             LeasesOnly = LeasesOnly,
+            Limit = Limit,
             BytesMax = BytesMax > 0 ? BytesMax : ReadAhead.PageBytes,
             PlansPages = PlansPages,
             Committed = { Part.Committed },

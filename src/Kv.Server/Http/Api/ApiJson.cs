@@ -19,17 +19,15 @@ internal static class ApiJson
     private static readonly SearchValues<byte> Binary = SearchValues.Create(
         [.. Enumerable.Range(0, ' ').Except(['\t', '\n', '\r']).Append(0x7F).Select(static one => (byte)one)]);
 
+    /// <summary>No response is ever served as HTML.</summary>
+    public static Utf8JsonWriter NewWriter(IBufferWriter<byte> target) =>
+        new(target, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+
     public static void Write(IBufferWriter<byte> target, Action<Utf8JsonWriter> fields)
     {
-        // No response is ever served as HTML.
-        using (var json = new Utf8JsonWriter(target, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
-        {
-            json.WriteStartObject();
-            fields(json);
-            json.WriteEndObject();
-        }
-
-        target.Write("\n"u8);
+        using Utf8JsonWriter json = NewWriter(target);
+        json.WriteStartObject();
+        new ResultLine(fields).Finish(json, target);
     }
 
     public static Task RespondAsync(this HttpContext http, Action<Utf8JsonWriter> fields) =>
@@ -158,13 +156,13 @@ internal static class ApiJson
         json.WriteEndArray();
     }
 
-    public static void WriteRows(this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly) =>
+    /// <summary>A level below a delimiter has only a key.</summary>
+    public static void WriteRows(
+        this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly, Func<KeyValue, bool>? isLevel = null) =>
         json.WriteObjects("rows", rows, row =>
         {
             json.WriteBytes("key", row.Key);
-
-            // Only a level below a delimiter has no revision.
-            if (row.Revision > 0)
+            if (isLevel?.Invoke(row) != true)
             {
                 json.WriteState(keysOnly ? null : row.Value, row.Revision, row.TtlMs);
             }

@@ -27,6 +27,8 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     /// <summary>The longest cursor fits.</summary>
     private const int FormBytesMax = 9 << 20;
 
+    private const string JsonLimitName = "the limit of a JSON body; a value has at most limits.valueBytesMax";
+
     private readonly Dictionary<string, ByteString> _query = [];
 
     public HttpContext Http => http;
@@ -38,6 +40,8 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     public Limits Limits => limits;
 
     public ByteString Key { get; private set; } = ByteString.Empty;
+
+    public bool IsPacked => Flag("packed");
 
     public int WaitMs => (int)(Number("wait_ms", 0, RoutedCall.TimeoutMsMax) ?? 0);
 
@@ -57,6 +61,12 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
         }
 
         Parse(route, path, query);
+        if (IsPacked)
+        {
+            // A heartbeat may begin the response.
+            http.Response.ContentType = ResultLine.PackedMediaType;
+        }
+
         if (route.Body == RouteBody.None)
         {
             await RequireNoBodyAsync();
@@ -132,7 +142,7 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     {
         // The largest value fits in base64, and again as a condition.
         bytesMax = Math.Max(bytesMax, 3 * limits.ValueBytesMax);
-        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
+        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, JsonLimitName, ApiRoute.JsonCopies);
         if (body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
         {
             await call.Port.WaitForTurnAsync();

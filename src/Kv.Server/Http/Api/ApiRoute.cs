@@ -27,6 +27,7 @@ internal sealed record ApiRoute(
     private static readonly string[] ScanParameters =
     [
         "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter", "look_ahead", "packed",
+        "view",
     ];
 
     private static readonly string[] WatchParameters = ["prefix", "start", "end", "from_now", "keys_only", "cursor"];
@@ -42,7 +43,7 @@ internal sealed record ApiRoute(
         new("POST", "/v1/scan", "scan", BatchRoutes.ScanAsync, ScanParameters) { Body = RouteBody.Form },
         new("DELETE", "/v1/range", "delete_range", BatchRoutes.DeleteRangeAsync, "prefix", "start", "end", "all"),
         OfJson("/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
-        OfJson("/v1/batch", "batch", IndependentCalls.RunBatchAsync),
+        OfJson("/v1/batch", "batch", IndependentCalls.RunBatchAsync, "packed"),
         OfJson("/v1/read", "read", TransactionRoutes.ReadAsync),
         OfJson("/v1/transact", "transact", TransactionRoutes.CommitAsync),
         new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner", "fair"),
@@ -52,7 +53,6 @@ internal sealed record ApiRoute(
         OfJson("/v1/renew", "renew_all", IndependentCalls.RunRenewalsAsync) with { IsUrgent = true },
         OfJson("/v1/jobs", "poll_jobs", JobRoutes.PollAsync, "wait_ms"),
         OfJson("/v1/views/open", "open_view", ViewRoutes.OpenAsync),
-        OfJson("/v1/views/read", "read_view", ViewRoutes.ReadAsync),
         OfJson("/v1/views/keep", "keep_view", ViewRoutes.KeepAsync),
         OfJson("/v1/views/close", "close_view", ViewRoutes.CloseAsync),
         new("GET", "/v1/watch", "watch", WatchRoute.RunAsync, [.. WatchParameters, "heartbeat_ms"]) { IsStream = true },

@@ -22,9 +22,8 @@ internal static class BatchRoutes
         var whole = new ScanOptions { Start = start.Memory, End = end.Memory, Reverse = reverse };
         ScanOptions? rest = PageToken.Continue(
             whole with { Prefix = prefix.Memory, Delimiter = delimiter.Memory }, request.Text("continuation"));
-        bool isPacked = request.Flag("packed");
         int limit = (int)(request.Number("limit", 1, RowsMax) ?? RowsDefault);
-        ScanResponse page = rest is null ? new() : await request.Call.ScanAsync(new ScanRequest
+        ScanResponse page = rest is null ? new() : await ReadPageAsync(request, new ScanRequest
         {
             StartKey = ByteString.CopyFrom(rest.Start.Span),
             EndKey = ByteString.CopyFrom(rest.End.Span),
@@ -40,18 +39,19 @@ internal static class BatchRoutes
             page.More = true;
         }
 
+        string? continuation = page.More ? PageToken.After(page.Rows[^1].Key.Span, reverse) : null;
+        if (request.IsPacked)
+        {
+            await request.Http.BetweenHeartbeatsAsync(() =>
+                request.Http.RespondAsync(PackedRows.ToBody(page.Rows, continuation), ResultLine.PackedMediaType));
+            return;
+        }
+
         await request.Http.RespondAsync(json =>
         {
-            if (isPacked)
-            {
-                PackedRows.Write(json, page.Rows);
-            }
-            else
-            {
-                json.WriteRows(page.Rows, keysOnly);
-            }
-
-            json.WriteString("continuation", page.More ? PageToken.After(page.Rows[^1].Key.Span, reverse) : null);
+            // Only a level below a delimiter has no revision.
+            json.WriteRows(page.Rows, keysOnly, isLevel: static row => row.Revision == 0);
+            json.WriteString("continuation", continuation);
         });
     }
 
@@ -78,24 +78,33 @@ internal static class BatchRoutes
 
     public static async Task MultiGetAsync(ApiRequest request)
     {
-        JsonFields body = await request.JsonAsync("keys", "key_encoding", "max_staleness_ms");
+        JsonFields body = await request.JsonAsync("keys", "key_encoding", "max_staleness_ms", "view");
+        body.RequireNotNull("view");
         var asked = new MultiGetRequest { Keys = { body.List("keys").Select(key => body.Decode(key, "key")) } };
         if (body.Number("max_staleness_ms", 0) is { } staleness)
         {
             (asked.Mode, asked.MaxStalenessMs) = (ReadMode.ReadIndex, uint.CreateSaturating(staleness));
         }
 
-        MultiGetResponse read = await request.Call.MultiGetAsync(asked);
+        KeyValue?[] rows = body.Text("view") is { } view
+            ? await ViewRoutes.ViewOf(request, view).GetAsync(asked.Keys, request.Limits)
+            : [.. asked.Keys.Zip((await request.Call.MultiGetAsync(asked)).Results, RoutedReads.RowOf)];
         await request.Http.RespondAsync(json =>
         {
-            json.WriteRows(RowsOf(asked.Keys, read.Results), keysOnly: false);
-            json.WriteBoolean("more", read.Results.Count < asked.Keys.Count);
+            json.WriteRows(rows, keysOnly: false);
+            json.WriteBoolean("more", rows.Length < asked.Keys.Count);
         });
     }
 
-    /// <summary>The rows of the first keys; null = the key is absent.</summary>
-    public static IEnumerable<KeyValue?> RowsOf(IEnumerable<ByteString> keys, IEnumerable<GetResult> results) =>
-        keys.Zip(results, static (key, one) => one.Found
-            ? new KeyValue { Key = key, Value = one.Value, Revision = one.Revision, TtlMs = one.TtlMs }
-            : null);
+    private static async ValueTask<ScanResponse> ReadPageAsync(ApiRequest request, ScanRequest asked)
+    {
+        if (request.Text("view") is not { } view)
+        {
+            return await request.Call.ScanAsync(asked);
+        }
+
+        return asked.Reverse || asked.KeysOnly || !asked.Delimiter.IsEmpty
+            ? throw GatewayException.Invalid("the scan of a view takes none of reverse, keys_only and delimiter")
+            : await ViewRoutes.ViewOf(request, view).ScanAsync(asked);
+    }
 }

@@ -120,10 +120,10 @@ internal sealed class HttpApi(ServerOptions options, Router router)
     {
         if (!options.HasHttpApi && !isLibrary)
         {
-            string advice = http.Request.Headers.ContainsKey(HttpEndpoints.LibraryHeader)
-                ? PortGuide.OfHttpPort(options).Text
-                : "start the store with http.api=true";
-            throw new GatewayException(Failure.Denied, $"the HTTP API is off: {advice}");
+            // A library has the wrong address, and no setting or credential would help it.
+            throw !string.IsNullOrEmpty(http.Request.Headers[HttpEndpoints.LibraryHeader])
+                ? GatewayException.Invalid(PortGuide.OfHttpPort(options).Text)
+                : new GatewayException(Failure.Denied, "the HTTP API is off: start the store with http.api=true");
         }
 
         // Browsers send Origin with every write, and a page can neither remove nor forge these two.

@@ -1,13 +1,19 @@
 using System.Buffers;
 using System.Text.Json;
 using Kv.Server.Routing;
-using Call = Kv.Server.Routing.IndependentCall<System.Action<System.Text.Json.Utf8JsonWriter>>;
+using Call = Kv.Server.Routing.IndependentCall<Kv.Server.Http.Api.ResultLine>;
 
 namespace Kv.Server.Http.Api;
 
 /// <summary>The routes that carry independent calls, whose results are lines of JSON in any order.</summary>
 internal static class IndependentCalls
 {
+    /// <summary>Most lines are shorter, without their values.</summary>
+    private const int LineBytes = 128;
+
+    /// <summary>The JSON writer asks for so much free space at a time.</summary>
+    private const int WriterBytes = 4 << 10;
+
     private static readonly string[] OnceFields = ["idempotency_key", "first_sent"];
     private static readonly string[] KeyFields = ["op", "key", "key_encoding"];
     private static readonly string[] WriteFields = [.. KeyFields, "if", .. OnceFields];
@@ -55,50 +61,50 @@ internal static class IndependentCalls
         Call[] calls =
         [
             .. body.List("calls").Take(MultiplexedCalls.CallsMax + 1)
-                .Select((element, index) => Parse(element, $"calls[{index}]", fieldsByOp, request.Router)),
+                .Select((element, index) => Parse(element, $"calls[{index}]", fieldsByOp, request)),
         ];
-        var batch = new MultiplexedCalls<Action<Utf8JsonWriter>>(
+        var batch = new MultiplexedCalls<ResultLine>(
             request.Router, request.Http, "http", request.Call.TimeoutMs, request.Http.RequestAborted)
         {
             IsUrgent = fieldsByOp == RenewalFields,
         };
         await batch.RunAsync(calls, ready =>
         {
-            var lines = new ArrayBufferWriter<byte>();
-            ready.ForEach(result => ApiJson.Write(lines, json => Write(json, result)));
+            ReadOnlyMemory<byte> lines = ToLines(ready);
+            string type = request.IsPacked ? ResultLine.PackedMediaType : ResponseLines.MediaType;
 
             // A response with a length is one packet, and needs no end of its own.
             return ready.Count == calls.Length
-                ? request.Http.BetweenHeartbeatsAsync(
-                    () => request.Http.RespondAsync(lines.WrittenMemory, ResponseLines.MediaType))
-                : request.Http.WriteLinesAsync(lines.WrittenMemory);
+                ? request.Http.BetweenHeartbeatsAsync(() => request.Http.RespondAsync(lines, type))
+                : request.Http.WriteLinesAsync(lines);
         });
     }
 
     /// <summary>A malformed call fails by itself, since the others may be those of other callers.</summary>
-    private static Call Parse(JsonElement element, string place, Dictionary<string, string[]> fieldsByOp, Router router)
+    private static Call Parse(
+        JsonElement element, string place, Dictionary<string, string[]> fieldsByOp, ApiRequest request)
     {
         try
         {
-            return ToCall(JsonFields.OfOperation(element, place, fieldsByOp), router);
+            return ToCall(JsonFields.OfOperation(element, place, fieldsByOp), request);
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
         {
-            return new Call("other", _ => ValueTask.FromException<(Action<Utf8JsonWriter>, long)>(failure));
+            return new Call("other", _ => ValueTask.FromException<(ResultLine, long)>(failure));
         }
     }
 
-    private static Call ToCall((string Op, JsonFields Fields) asked, Router router)
+    private static Call ToCall((string Op, JsonFields Fields) asked, ApiRequest request)
     {
         (string op, JsonFields fields) = asked;
         fields.RequireNotNull("idempotency_key");
         Call call = op switch
         {
-            "get" => KeyCalls.ToGet(fields),
+            "get" => KeyCalls.ToGet(fields, request.IsPacked),
             "enqueue" => KeyCalls.ToWrite([JobRoutes.ToPut(fields)]),
             "renew_lock" or "unlock" => LockRoutes.ToCall(op, fields),
             "claim" or "complete" or "fail" or "expire" or "release" or "postpone" or "renew_job" =>
-                JobRoutes.ToCall(op, fields, router.JobSearches),
+                JobRoutes.ToCall(op, fields, request.Router.JobSearches),
             _ => KeyCalls.ToWrite(op, fields),
         };
         return op == "get" ? call : call with
@@ -110,16 +116,20 @@ internal static class IndependentCalls
         };
     }
 
-    private static void Write(Utf8JsonWriter json, CallResult<Action<Utf8JsonWriter>> result)
+    private static ReadOnlyMemory<byte> ToLines(List<CallResult<ResultLine>> results)
     {
-        json.WriteNumber("index", result.Index);
-        if (result.Failure is { } failure)
+        var lines = new ArrayBufferWriter<byte>((int)results.Sum(static one => one.Bytes + LineBytes) + WriterBytes);
+        using Utf8JsonWriter json = ApiJson.NewWriter(lines);
+        foreach (CallResult<ResultLine> result in results)
         {
-            json.WriteObject("problem", ApiJson.Problem(failure));
+            json.WriteStartObject();
+            json.WriteNumber("index"u8, result.Index);
+            (result.Result ?? LineOf(result.Failure!)).Finish(json, lines);
         }
-        else
-        {
-            result.Result!(json);
-        }
+
+        return lines.WrittenMemory;
     }
+
+    private static ResultLine LineOf(GatewayException failure) =>
+        new(json => json.WriteObject("problem", ApiJson.Problem(failure)));
 }

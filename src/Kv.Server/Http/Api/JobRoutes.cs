@@ -72,7 +72,7 @@ internal static class JobRoutes
     }
 
     /// <summary>One call of a worker.</summary>
-    public static IndependentCall<Action<Utf8JsonWriter>> ToCall(string op, JsonFields fields, JobSearches searches)
+    public static IndependentCall<ResultLine> ToCall(string op, JsonFields fields, JobSearches searches)
     {
         (string handle, bool isAlone) = (fields.RequiredText("job"), fields.Flag("alone"));
         string? error = op == "fail" ? fields.RequiredText("error") : null;
@@ -88,7 +88,7 @@ internal static class JobRoutes
             if (op == "renew_job")
             {
                 bool isHeld = await routed.RenewAsync();
-                return (json => json.WriteBoolean("applied", isHeld), 0);
+                return (new ResultLine(json => json.WriteBoolean("applied", isHeld)), 0);
             }
 
             JobOutcome outcome = await (op switch
@@ -99,11 +99,11 @@ internal static class JobRoutes
                 "release" => routed.ReleaseAsync(),
                 _ => routed.PostponeAsync(),
             });
-            return (json => json.WriteString("outcome", QueueMetrics.NameOf(outcome)), 0);
+            return (new ResultLine(json => json.WriteString("outcome", QueueMetrics.NameOf(outcome))), 0);
         });
     }
 
-    private static async ValueTask<(Action<Utf8JsonWriter>, long)> ClaimAsync(
+    private static async ValueTask<(ResultLine, long)> ClaimAsync(
         RoutedJob routed, JobHandle job, bool isAlone, JobSearch? search)
     {
         JobRecord? claimed;
@@ -123,7 +123,7 @@ internal static class JobRoutes
             search?.OnMissed(job.Key.Memory);
         }
 
-        return (Write, claimed?.Payload.Length ?? 0);
+        return (new ResultLine(Write), claimed?.Payload.Length ?? 0);
 
         void Write(Utf8JsonWriter json)
         {

@@ -8,7 +8,7 @@ namespace Kv.Server.Http.Api;
 /// <summary>The calls of a batch that read or write one key.</summary>
 internal static class KeyCalls
 {
-    public static IndependentCall<Action<Utf8JsonWriter>> ToGet(JsonFields fields)
+    public static IndependentCall<ResultLine> ToGet(JsonFields fields, bool isPacked)
     {
         long? staleness = fields.Number("max_staleness_ms", 0);
         var get = new GetRequest { Key = fields.RequiredBytes("key"), ExistsOnly = fields.Flag("exists_only") };
@@ -17,18 +17,21 @@ internal static class KeyCalls
         return new("get", async call =>
         {
             GetResult read = (await call.GetAsync(Client.UnaryMessages.Of(get))).Get;
-            ByteString? value = get.ExistsOnly ? null : read.Value;
-            return (json => WriteKey(json, "row", read.Found, value, read.Revision, read.TtlMs), read.Value.Length);
+            ByteString? value = get.ExistsOnly || !read.Found ? null : read.Value;
+            var line = new ResultLine(
+                json => WriteKey(json, "row", read.Found, isPacked ? null : value, read.Revision, read.TtlMs),
+                Raw: isPacked ? value : null);
+            return (line, read.Value.Length);
         });
     }
 
-    public static IndependentCall<Action<Utf8JsonWriter>> ToWrite(string op, JsonFields fields) =>
+    public static IndependentCall<ResultLine> ToWrite(string op, JsonFields fields) =>
         ToWrite(ToMutations(op, fields.RequiredBytes("key"), fields));
 
-    public static IndependentCall<Action<Utf8JsonWriter>> ToWrite(Mutation[] mutations) => new("write", async call =>
+    public static IndependentCall<ResultLine> ToWrite(Mutation[] mutations) => new("write", async call =>
     {
         WriteResult written = (await call.WriteAsync(mutations)).Write;
-        return (json => WriteOutcomeOf(json, mutations[^1].Kind, written), written.CalculateSize());
+        return (new ResultLine(json => WriteOutcomeOf(json, mutations[^1].Kind, written)), written.CalculateSize());
     });
 
     /// <summary>The sum, the length, or the position of the sequence.</summary>

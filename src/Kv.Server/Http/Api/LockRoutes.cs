@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.Commands;
@@ -53,7 +52,7 @@ internal static class LockRoutes
     }
 
     /// <summary>The renewal or the release of a lock, as one of the calls of a request.</summary>
-    public static IndependentCall<Action<Utf8JsonWriter>> ToCall(string op, JsonFields fields)
+    public static IndependentCall<ResultLine> ToCall(string op, JsonFields fields)
     {
         (ByteString key, var own) = (fields.RequiredBytes("key"), new Expectation { Value = ValueOf(fields) });
         long ttlMs = fields.Number("ttl_ms", 1) ?? TtlMsDefault;
@@ -62,7 +61,7 @@ internal static class LockRoutes
             bool isHeld = await (op == "unlock"
                 ? RoutedLock.ReleaseAsync(call, key, own)
                 : RoutedLock.RenewAsync(call, key, own, (ulong)ttlMs));
-            return (json => json.WriteBoolean("applied", isHeld), 0);
+            return (new ResultLine(json => json.WriteBoolean("applied", isHeld)), 0);
         });
     }
 

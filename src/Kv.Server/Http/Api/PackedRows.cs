@@ -1,7 +1,7 @@
-// Owns the packed form of a scan's page. A caller decodes one string for all rows, and parses no object for each.
+// Owns the packed form of a scan's page: a table with a record for each row, and then all keys and values. A caller
+// parses no JSON for a row, and decodes no base64.
 using System.Buffers;
-using System.Buffers.Text;
-using System.Text.Json;
+using System.Buffers.Binary;
 using Google.Protobuf;
 using Kv.Protocol.V1;
 
@@ -9,44 +9,46 @@ namespace Kv.Server.Http.Api;
 
 internal static class PackedRows
 {
-    public static void Write(Utf8JsonWriter json, IList<KeyValue> rows)
+    /// <summary>The offsets of key, value and end with 4 bytes each, and then revision and TTL with 8.</summary>
+    private const int RecordBytes = 28;
+
+    private const int LineBytes = 128;
+
+    public static ReadOnlyMemory<byte> ToBody(IList<KeyValue> rows, string? continuation)
     {
-        byte[] bytes = ArrayPool<byte>.Shared.Rent(rows.Sum(static row => row.Key.Length + row.Value.Length));
-        int end = 0;
-        json.WriteStartObject("packed");
-        json.WriteStartArray("ends");
+        int length = rows.Sum(static row => RecordBytes + row.Key.Length + row.Value.Length);
+        var body = new ArrayBufferWriter<byte>(LineBytes + (continuation?.Length ?? 0) + length);
+        ApiJson.Write(body, json =>
+        {
+            json.WriteNumber("count", rows.Count);
+            json.WriteString("continuation", continuation);
+            json.WriteNumber("raw", length);
+        });
+        Write(rows, body.GetSpan(length));
+        body.Advance(length);
+        return body.WrittenMemory;
+    }
+
+    private static void Write(IList<KeyValue> rows, Span<byte> raw)
+    {
+        Span<byte> record = raw;
+        int end = rows.Count * RecordBytes;
         foreach (KeyValue row in rows)
         {
-            Append(row.Key);
-            Append(row.Value);
+            BinaryPrimitives.WriteInt32LittleEndian(record, end);
+            end = Append(row.Key, raw, end);
+            BinaryPrimitives.WriteInt32LittleEndian(record[4..], end);
+            end = Append(row.Value, raw, end);
+            BinaryPrimitives.WriteInt32LittleEndian(record[8..], end);
+            BinaryPrimitives.WriteUInt64LittleEndian(record[12..], row.Revision);
+            BinaryPrimitives.WriteUInt64LittleEndian(record[20..], row.TtlMs);
+            record = record[RecordBytes..];
         }
+    }
 
-        json.WriteEndArray();
-        json.WriteStartArray("revisions");
-        Span<byte> digits = stackalloc byte[20];
-        foreach (KeyValue row in rows)
-        {
-            Utf8Formatter.TryFormat(row.Revision, digits, out int count);
-            json.WriteStringValue(digits[..count]);
-        }
-
-        json.WriteEndArray();
-        json.WriteStartArray("ttls_ms");
-        foreach (KeyValue row in rows)
-        {
-            json.WriteNumberValue(row.TtlMs);
-        }
-
-        json.WriteEndArray();
-        json.WriteBase64String("bytes", bytes.AsSpan(0, end));
-        json.WriteEndObject();
-        ArrayPool<byte>.Shared.Return(bytes);
-
-        void Append(ByteString part)
-        {
-            part.CopyTo(bytes, end);
-            end += part.Length;
-            json.WriteNumberValue(end);
-        }
+    private static int Append(ByteString part, Span<byte> raw, int end)
+    {
+        part.Span.CopyTo(raw[end..]);
+        return end + part.Length;
     }
 }

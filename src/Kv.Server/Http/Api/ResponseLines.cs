@@ -51,7 +51,7 @@ internal static class ResponseLines
     {
         if (!http.Response.HasStarted)
         {
-            http.Response.ContentType = MediaType;
+            http.Response.ContentType ??= MediaType;
             http.Response.Headers["X-Accel-Buffering"] = "no";
         }
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Google.Protobuf;
+using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -25,18 +26,22 @@ internal static class TransactionRoutes
 
     public static async Task ReadAsync(ApiRequest request)
     {
-        JsonFields body = await request.JsonAsync("keys", "key_encoding", "ranges", "turn");
+        JsonFields body = await request.CommitJsonAsync("keys", "key_encoding", "ranges", "operations", "turn");
         ByteString[] keys = [.. body.OptionalList("keys").Select(key => body.Decode(key, "key"))];
         ScanShape[] ranges =
             [.. body.OptionalList("ranges").Take(Limits.TransactionRangesMax + 1).Select(ToScan)];
+        var writes = new PendingWrites([.. body.OptionalList("operations").Select(ToPendingWrite)]);
         var run = new RoutedTransaction(request.Call, TurnOf(body));
-        (IList<GetResult> read, TransactionScan[] scans) = await run.ReadAsync(keys, ranges);
+        TransactionRead read = await run.ReadAsync(keys, ranges, writes);
+
+        // An add to a value that is no number fails here, before the response has begun.
+        List<KeyValue>[] scanned = Array.ConvertAll(read.Ranges, static scan => scan.ToRows(default).ConvertAll(ToRow));
         await request.Http.RespondAsync(json =>
         {
-            json.WriteRows(BatchRoutes.RowsOf(keys, read), keysOnly: false);
-            json.WriteBoolean("more", read.Count < keys.Length);
-            json.WriteObjects("ranges", scans, scan => json.WriteRows(scan.Stored, scan.KeysOnly));
-            json.WriteString("proof", Proofs.Write([.. keys.Zip(read)], scans));
+            json.WriteRows(read.Rows, keysOnly: false);
+            json.WriteBoolean("more", read.Rows.Count < keys.Length);
+            json.WriteObjects("ranges", scanned.Zip(ranges), one => json.WriteRows(one.First, one.Second.KeysOnly));
+            json.WriteString("proof", read.Proof);
             json.WriteString("turn", run.Turn?.ToString());
         });
     }
@@ -108,8 +113,24 @@ internal static class TransactionRoutes
     private static ScanShape ToScan(JsonElement element, int index)
     {
         var scan = new JsonFields(element, $"ranges[{index}]", ScanFields);
-        int? limit = scan.Number("limit", 1) is { } rows ? int.CreateSaturating(rows) : null;
+        int? limit = scan.Number("limit", 0) is { } rows ? int.CreateSaturating(rows) : null;
         return new ScanShape(JsonRanges.Read(scan), limit, scan.Flag("reverse"), scan.Flag("keys_only"));
+    }
+
+    private static KeyValue ToRow(KeyValueEntry entry) => new()
+    {
+        Key = UnsafeByteOperations.UnsafeWrap(entry.Key),
+        Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
+        Revision = entry.Revision,
+        TtlMs = (ulong)(entry.TimeToLive?.TotalMilliseconds ?? 0),
+    };
+
+    private static Mutation ToPendingWrite(JsonElement element, int index)
+    {
+        var write = new JsonFields(element, $"operations[{index}]", OperationFields);
+        return write.Text("op") is "put" or "delete" or "add" or "append"
+            ? ToMutation(write)
+            : throw write.Error("in a read, op must be put, delete, add or append");
     }
 
     private static void Add(CommitSteps steps, JsonElement element, string place)

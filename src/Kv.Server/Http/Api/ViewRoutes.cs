@@ -5,7 +5,7 @@ using Kv.Server.Routing;
 
 namespace Kv.Server.Http.Api;
 
-/// <summary>The routes of a view: a snapshot read of a range, over several calls.</summary>
+/// <summary>The routes that open and end a view. Scans and multi-gets read it.</summary>
 internal static class ViewRoutes
 {
     public static async Task OpenAsync(ApiRequest request)
@@ -27,28 +27,7 @@ internal static class ViewRoutes
         });
     }
 
-    public static async Task ReadAsync(ApiRequest request)
-    {
-        JsonFields body = await request.JsonAsync([.. JsonRanges.Fields, "view", "keys", "key_encoding"]);
-        body.RequireNotNull("keys");
-        if (body.Has("keys") && Array.Exists(JsonRanges.Fields, body.Has))
-        {
-            throw body.Error("give either keys or a range");
-        }
-
-        RoutedView view = ViewOf(request, body);
-        ViewRows read = body.Has("keys")
-            ? await view.GetAsync(body.List("keys").Select(key => body.Decode(key, "key")), request.Limits)
-            : await view.ScanAsync(RangeOf(body));
-        await request.Http.RespondAsync(json =>
-        {
-            json.WriteRows(read.Rows, keysOnly: false);
-            if (read.Next is { } next)
-            {
-                json.WriteBytes("next", next);
-            }
-        });
-    }
+    public static RoutedView ViewOf(ApiRequest request, string handle) => new(request.Call, ViewHandle.Parse(handle));
 
     public static Task KeepAsync(ApiRequest request) => TellAsync(request, keeps: true);
 
@@ -56,12 +35,10 @@ internal static class ViewRoutes
 
     private static async Task TellAsync(ApiRequest request, bool keeps)
     {
-        await ViewOf(request, await request.JsonAsync("view")).TellAsync(keeps);
+        JsonFields body = await request.JsonAsync("view");
+        await ViewOf(request, body.RequiredText("view")).TellAsync(keeps);
         await request.Http.RespondEmptyAsync();
     }
-
-    private static RoutedView ViewOf(ApiRequest request, JsonFields body) =>
-        new(request.Call, ViewHandle.Parse(body.RequiredText("view")));
 
     private static KeyInterval RangeOf(JsonFields body)
     {

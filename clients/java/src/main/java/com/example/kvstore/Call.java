@@ -27,6 +27,9 @@ final class Call {
   /** It keeps or ends work that has begun, and does not wait for the limit of requests. */
   boolean isUrgent;
 
+  /** It may wait long at a healthy store, which must not look silent. */
+  boolean hasHeartbeats;
+
   boolean isWrite;
 
   /** A write gets it when it is first sent. */

@@ -258,7 +258,7 @@ final class Exchange {
       if (session.sites.anySite) {
         headers.put("Kv-Any-Site", "true");
       }
-      if (isCopy || first.isLasting()) {
+      if (isCopy || first.isLasting() || first.hasHeartbeats) {
         headers.put("Kv-Heartbeat-Ms", "1000");
       }
       if (first.idempotencyKey != null && !first.isShared()) {

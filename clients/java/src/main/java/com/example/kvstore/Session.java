@@ -26,6 +26,10 @@ final class Session {
 
   final Loop loop = new Loop();
   final Sites sites;
+
+  /** A line for each key that a transaction commits. Any thread uses it, under its monitor. */
+  final Map<Bytes, KeyTurn.Line> updates = new HashMap<>();
+
   final long timeoutMs;
   volatile boolean isClosed;
 

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
 public final class Transaction {
   private final Session session;
   private final NavigableMap<Bytes, List<ObjectNode>> writes = new TreeMap<>();
+  private final Set<Bytes> readKeys = new HashSet<>();
   private final Set<Lock> locks = new HashSet<>();
   private final List<ObjectNode> jobOperations = new ArrayList<>();
   private final ArrayNode proofs = Json.MAPPER.createArrayNode();
@@ -36,6 +37,9 @@ public final class Transaction {
   /** Only a single read of a single key is consistent without a commit. */
   private boolean needsCheck;
 
+  /** Such a failure tells of a stored value, and has no proof. So nothing commits after it. */
+  private KvException wrongValue;
+
   private boolean hasEnded;
 
   private Transaction(Session session, String turn) {
@@ -46,6 +50,13 @@ public final class Transaction {
   /** Runs the function until a run of it commits. */
   static <T> T runUntilCommitted(Session session, Function<Transaction, T> work) {
     long deadline = Loop.now() + session.timeoutMs;
+    try (var keyTurn = new KeyTurn(session.updates, deadline)) {
+      return runUntilCommitted(session, work, keyTurn, deadline);
+    }
+  }
+
+  private static <T> T runUntilCommitted(
+      Session session, Function<Transaction, T> work, KeyTurn keyTurn, long deadline) {
     String turn = null;
     for (int count = 1; ; count++) {
       var tx = new Transaction(session, turn);
@@ -56,13 +67,14 @@ public final class Transaction {
         ensure(
             !(result instanceof Future || result instanceof Stream),
             "a transaction's function returns no future or stream: finish its work first");
+        tx.checkReads();
         hasReturned = true;
       } catch (Throwable error) {
         if (tx.abort(error)) {
           throw error;
         }
       }
-      if (hasReturned && tx.commit()) {
+      if (hasReturned && tx.commit(keyTurn)) {
         return result;
       }
       turn = tx.turn;
@@ -88,6 +100,7 @@ public final class Transaction {
   /** Reads in one round trip. A row that the transaction has written has the revision 0. */
   public synchronized List<Optional<Entry>> multiGet(List<Bytes> keys) {
     checkOpen();
+    readKeys.addAll(keys);
     List<Optional<Entry>> found = new ArrayList<>();
     while (found.size() < keys.size()) {
       List<Bytes> asked = Json.firstKeys(keys.subList(found.size(), keys.size()));
@@ -183,9 +196,18 @@ public final class Transaction {
     jobOperations.add(operation);
   }
 
+  private synchronized void checkReads() {
+    if (wrongValue != null) {
+      throw wrongValue;
+    }
+  }
+
   /** False = a conflict. */
-  private synchronized boolean commit() {
+  private synchronized boolean commit(KeyTurn keyTurn) {
     hasEnded = true;
+    if (keyTurn.take(writes.keySet().stream().filter(readKeys::contains).toList())) {
+      return false;
+    }
     List<ObjectNode> operations = new ArrayList<>();
     for (Lock lock : locks) {
       if (lock.lease.site.isLeft) {
@@ -256,10 +278,20 @@ public final class Transaction {
     for (Bytes key : keys) {
       operations.addAll(writes.getOrDefault(key, List.of()));
     }
-    JsonNode read = run(new Call("/v1/read?", body.put("turn", turn)));
-    turn = read.path("turn").textValue();
-    proofs.add(read.get("proof"));
-    return read;
+    var call = new Call("/v1/read?", body.put("turn", turn));
+    // The copy of a read that waits for its turn could reserve the keys again after the commit.
+    call.hasHeartbeats = turn != null;
+    try {
+      JsonNode read = run(call);
+      turn = read.path("turn").textValue();
+      proofs.add(read.get("proof"));
+      return read;
+    } catch (KvException error) {
+      if (error.kind() == Kind.WRONG_VALUE) {
+        wrongValue = error;
+      }
+      throw error;
+    }
   }
 
   private JsonNode run(Call call) {

@@ -139,15 +139,20 @@ final class KvClientTest {
   @Test
   void readAfterAnAddToTextFails() {
     kv.put(name, "text");
-    kv.run(
-        tx -> {
-          tx.add(name, 1);
-          List<Executable> reads = List.of(() -> tx.get(key), () -> tx.scan(Range.prefix(name)));
-          for (Executable read : reads) {
-            assertEquals(Kind.WRONG_VALUE, assertThrows(KvException.class, read).kind());
-          }
-          tx.delete(name);
-        });
+    Executable ignoringFailures =
+        () ->
+            kv.run(
+                tx -> {
+                  tx.add(name, 1);
+                  List<Executable> reads =
+                      List.of(() -> tx.get(key), () -> tx.scan(Range.prefix(name)));
+                  for (Executable read : reads) {
+                    assertEquals(Kind.WRONG_VALUE, assertThrows(KvException.class, read).kind());
+                  }
+                  tx.delete(name);
+                });
+    assertEquals(Kind.WRONG_VALUE, assertThrows(KvException.class, ignoringFailures).kind());
+    assertEquals(Optional.of("text"), kv.getText(name));
   }
 
   @Test
