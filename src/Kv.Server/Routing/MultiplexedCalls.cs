@@ -1,5 +1,5 @@
 // Owns the independent calls of one request. Each is admitted, checked and counted as if it had come alone (Access,
-// Share and Memory laws), and a slow one delays no other's result beyond GatherTime. Once a call has begun, no
+// Share and Memory laws), and a slow one delays another's result by about GatherTime. Once a call has begun, no
 // GatewayException ends the stream: its kind would tell the client that nothing was done.
 using Kv.Server.Admission;
 using Microsoft.AspNetCore.Http;

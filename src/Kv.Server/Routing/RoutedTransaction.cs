@@ -3,6 +3,7 @@
 // has the keys of the run before reserved.
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -11,9 +12,9 @@ namespace Kv.Server.Routing;
 
 /// <summary>What a read of a transaction has found.</summary>
 /// <param name="Rows">Of the first keys, as many as fit a response; null = absent.</param>
-/// <param name="Ranges">All that were asked for.</param>
+/// <param name="Ranges">The rows of each range.</param>
 /// <param name="Proof">Of the stored rows that these depend on.</param>
-internal sealed record TransactionRead(List<KeyValue?> Rows, TransactionScan[] Ranges, string Proof);
+internal sealed record TransactionRead(List<KeyValue?> Rows, List<List<KeyValue>> Ranges, string Proof);
 
 /// <param name="call">The read or the commit.</param>
 /// <param name="turn">From the transaction's last response; null = this is its first run.</param>
@@ -46,23 +47,16 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
         }
 
         await ReserveAsync();
-        (List<KeyValue?> rows, List<(ByteString, GetResult)> proven) = await ReadKeysAsync(keys, writes);
-
-        // The limits of a transaction bound the response, also if its ranges overlap.
-        (int rowCount, long bytes) = (0, 0);
-        List<TransactionScan> scans = [];
-        foreach (ScanShape range in ranges)
+        try
         {
-            scans.Add(await ScanAsync(range, writes));
-            rowCount += scans[^1].Stored.Count;
-            bytes += scans[^1].Stored.Sum(static row => (long)row.Key.Length + row.Value.Length);
-            if (ScanLimits.Check(scans.Count, rowCount, bytes) is { } exceeded)
-            {
-                throw exceeded;
-            }
+            return await ReadReservedAsync(keys, ranges, writes);
         }
-
-        return new TransactionRead(rows, [.. scans], Proofs.Write([.. proven], [.. scans]));
+        catch (KvValueException)
+        {
+            // The failure has no turn, so the caller could not release the keys.
+            await ReleaseAsync();
+            throw;
+        }
     }
 
     /// <summary>Null = a proof does not hold any more, and <see cref="Turn"/> is that of the next run.</summary>
@@ -166,6 +160,37 @@ internal sealed class RoutedTransaction(RoutedCall call, TransactionTurn? turn)
         (TransactResponse response, Exception? wrongValue) =
             await call.CommitAsync(draft.ToMutations(), takesKey: true, commitTurn, draft.ExpiringRows, Receipt);
         return wrongValue is null ? response : throw wrongValue;
+    }
+
+    private static KeyValue ToRow(KeyValueEntry entry) => new()
+    {
+        Key = UnsafeByteOperations.UnsafeWrap(entry.Key),
+        Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
+        Revision = entry.Revision,
+        TtlMs = (ulong)(entry.TimeToLive?.TotalMilliseconds ?? 0),
+    };
+
+    private async ValueTask<TransactionRead> ReadReservedAsync(
+        ByteString[] keys, ScanShape[] ranges, PendingWrites writes)
+    {
+        (List<KeyValue?> rows, List<(ByteString, GetResult)> proven) = await ReadKeysAsync(keys, writes);
+
+        // The limits of a transaction bound the response, also if its ranges overlap.
+        (int rowCount, long bytes) = (0, 0);
+        List<TransactionScan> scans = [];
+        foreach (ScanShape range in ranges)
+        {
+            scans.Add(await ScanAsync(range, writes));
+            rowCount += scans[^1].Stored.Count;
+            bytes += scans[^1].Stored.Sum(static row => (long)row.Key.Length + row.Value.Length);
+            if (ScanLimits.Check(scans.Count, rowCount, bytes) is { } exceeded)
+            {
+                throw exceeded;
+            }
+        }
+
+        List<List<KeyValue>> scanned = scans.ConvertAll(static scan => scan.ToRows(prefix: default).ConvertAll(ToRow));
+        return new TransactionRead(rows, scanned, Proofs.Write([.. proven], [.. scans]));
     }
 
     private async ValueTask<(List<KeyValue?> Rows, List<(ByteString, GetResult)> Proven)> ReadKeysAsync(

@@ -69,6 +69,7 @@ public sealed class ProofTests(LibraryStore store) : IClassFixture<LibraryStore>
     [Theory]
     [InlineData("'keys':['k'],'operations':[{'op':'put','key':'k','value':'x'},{'op':'add','key':'k'}]", "wrong_value")]
     [InlineData("'keys':['k'],'operations':[{'op':'check','key':'k','absent':true}]", "invalid")]
+    [InlineData("'ranges':[{}],'operations':[{'op':'put','key':'k','value':'','ttl_ms':1000000000000000}]", "invalid")]
     [InlineData("'ranges':[{},{}],'operations':[{'op':'delete','key':'k'}]", "invalid")]
     public async Task Read_WithOperationsThatItCannotShow_IsRejected(string fields, string kind) =>
         Assert.Equal(kind, $"{(await store.CallAsync("read", $"{{{fields}}}"))["kind"]}");

@@ -33,7 +33,7 @@ internal sealed class TransactionScan : IScanResult
         _shape = shape;
         IEnumerable<IGrouping<ByteString, Mutation>> byKey = writes
             .Where(write => shape.Range.Contains(write.Key.Memory))
-            .GroupBy(static write => write.Key)
+            .GroupBy(static write => write.Key, SeededKeys.Comparer)
             .OrderBy(static key => key.Key.Memory, KeyOrder.Instance);
         _written = new(shape.Reverse ? byKey.Reverse() : byKey);
         IsDone = shape.Limit == 0 || KeyRanges.Close(shape.Range.Start.Span, shape.Range.End.Span).IsEmpty;

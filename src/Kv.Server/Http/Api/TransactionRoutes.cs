@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Google.Protobuf;
-using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -30,17 +29,15 @@ internal static class TransactionRoutes
         ByteString[] keys = [.. body.OptionalList("keys").Select(key => body.Decode(key, "key"))];
         ScanShape[] ranges =
             [.. body.OptionalList("ranges").Take(Limits.TransactionRangesMax + 1).Select(ToScan)];
-        var writes = new PendingWrites([.. body.OptionalList("operations").Select(ToPendingWrite)]);
+        var writes = new PendingWrites(
+            [.. body.OptionalList("operations").Select((one, index) => ToPendingWrite(one, index, request.Limits))]);
         var run = new RoutedTransaction(request.Call, TurnOf(body));
         TransactionRead read = await run.ReadAsync(keys, ranges, writes);
-
-        // An add to a value that is no number fails here, before the response has begun.
-        List<KeyValue>[] scanned = Array.ConvertAll(read.Ranges, static scan => scan.ToRows(default).ConvertAll(ToRow));
         await request.Http.RespondAsync(json =>
         {
             json.WriteRows(read.Rows, keysOnly: false);
             json.WriteBoolean("more", read.Rows.Count < keys.Length);
-            json.WriteObjects("ranges", scanned.Zip(ranges), one => json.WriteRows(one.First, one.Second.KeysOnly));
+            json.WriteObjects("ranges", read.Ranges.Zip(ranges), one => json.WriteRows(one.First, one.Second.KeysOnly));
             json.WriteString("proof", read.Proof);
             json.WriteString("turn", run.Turn?.ToString());
         });
@@ -117,20 +114,13 @@ internal static class TransactionRoutes
         return new ScanShape(JsonRanges.Read(scan), limit, scan.Flag("reverse"), scan.Flag("keys_only"));
     }
 
-    private static KeyValue ToRow(KeyValueEntry entry) => new()
-    {
-        Key = UnsafeByteOperations.UnsafeWrap(entry.Key),
-        Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
-        Revision = entry.Revision,
-        TtlMs = (ulong)(entry.TimeToLive?.TotalMilliseconds ?? 0),
-    };
-
-    private static Mutation ToPendingWrite(JsonElement element, int index)
+    private static Mutation ToPendingWrite(JsonElement element, int index, Limits limits)
     {
         var write = new JsonFields(element, $"operations[{index}]", OperationFields);
-        return write.Text("op") is "put" or "delete" or "add" or "append"
+        Mutation mutation = write.Text("op") is "put" or "delete" or "add" or "append"
             ? ToMutation(write)
             : throw write.Error("in a read, op must be put, delete, add or append");
+        return RequestChecks.Mutation(mutation, limits) is { } invalid ? throw invalid : mutation;
     }
 
     private static void Add(CommitSteps steps, JsonElement element, string place)
