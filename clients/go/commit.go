@@ -38,7 +38,8 @@ func (c *Client) Transact(ctx context.Context, work func(*Tx) error) error {
 			pause(ctx, backOff(count-2))
 		}
 		if ctx.Err() != nil || time.Now().After(r.deadline) {
-			return cmp.Or(ctx.Err(), failure(ErrConflict, "the transaction conflicted %d times", count))
+			return cmp.Or(ctx.Err(), failure(ErrConflict, "the timeout ended in run %d of the transaction, "+
+				"while other writers were updating its keys", count))
 		}
 	}
 }

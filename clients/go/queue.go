@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -24,10 +25,13 @@ func Traceparent(traceparent string) EnqueueOption {
 	return func(job object) { job["traceparent"] = traceparent }
 }
 
-// Enqueue adds a job, and returns its id.
+// Enqueue adds a job, and returns its id. The id also accompanies [ErrInDoubt].
 func (c *Client) Enqueue(ctx context.Context, queue string, payload []byte, options ...EnqueueOption) (string, error) {
 	id, job := newJob(queue, payload, options)
 	_, err := c.session.run(ctx, newWrite(batchRoute, job))
+	if err != nil && !errors.Is(err, ErrInDoubt) {
+		return "", err
+	}
 	return id, err
 }
 

@@ -181,6 +181,28 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
 
     private static string Enqueue(string queue) => $"{{'op':'enqueue','queue':'{queue}','id':'{1:x32}','value':''}}";
 
+    private static IEnumerable<(string Query, string Body, bool Allowed)> ViewCasesOf(ApiRoute route, string user)
+    {
+        bool Views((string A, string B) at) => Has(user, AccessRight.View) && Has(user, AccessRight.Read, at);
+        string view = Routing.ViewHandle.Write([new(1, default, default, new() { Region = new() }, storeIds: [])]);
+        return route.Operation switch
+        {
+            "open_view" => Ranges.Select(at => ("", $"{{{Bounds(at)},'age_ms':1000}}", Views(at))),
+            "scan" =>
+                from at in Ranges
+                from ofView in (bool[])[false, true]
+                select ($"start={Url(at.A)}&end={Url(at.B)}" + (ofView ? $"&view={Url(view)}" : ""), "",
+                    ofView ? Views(at) : Has(user, AccessRight.Read, at)),
+            "multi_get" =>
+                from key in Keys
+                from ofView in (string[])["", $",'view':'{view}'"]
+                select ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']{ofView}}}",
+                    Has(user, AccessRight.Read, "a") && Has(user, AccessRight.Read, key)
+                        && (ofView == "" || Has(user, AccessRight.View))),
+            _ => [("", $"{{'view':'{view}'}}", Has(user, AccessRight.View))],
+        };
+    }
+
     /// <summary>The query and the body of each case. A route that is not named here fails the test.</summary>
     private static IEnumerable<(string Query, string Body, bool Allowed)> CasesOf(ApiRoute route, string user)
     {
@@ -188,8 +210,6 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         bool Writes(string key) => Has(user, AccessRight.Write, key);
         string[] queues = ["A", "a", "b", "d"];
         bool Works(string queue) => Writes(queue + "#");
-        bool Views((string A, string B) at) => Has(user, AccessRight.View) && Has(user, AccessRight.Read, at);
-        string view = Routing.ViewHandle.Write([new(1, default, default, new() { Region = new() }, storeIds: [])]);
         return route.Operation switch
         {
             "acquire" => Keys.Select(key => ("", $"{{{Holder(key)}}}", Writes(key))),
@@ -202,28 +222,17 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                     ("", $"{{'calls':[{{'op':'renew_job','job':'{Job(queue)}'}}]}}", Reads(queue + "#"))),
             ],
             "poll_jobs" => queues.Select(queue => ("wait_ms=1", $"{{'queue':'{queue}'}}", Works(queue))),
-            "open_view" => Ranges.Select(at => ("", $"{{{Bounds(at)},'age_ms':1000}}", Views(at))),
-            "keep_view" or "close_view" => [("", $"{{'view':'{view}'}}", Has(user, AccessRight.View))],
+            "scan" or "multi_get" or "open_view" or "keep_view" or "close_view" => ViewCasesOf(route, user),
             "openapi" or "cluster" => [("", "", Has(user, AccessRight.Any))],
             "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
             "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
             "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
-            "scan" =>
-                from at in Ranges
-                from ofView in (bool[])[false, true]
-                select ($"start={Url(at.A)}&end={Url(at.B)}" + (ofView ? $"&view={Url(view)}" : ""), "",
-                    ofView ? Views(at) : Has(user, AccessRight.Read, at)),
             "watch" =>
                 Ranges.Select(at => ($"start={Url(at.A)}&end={Url(at.B)}", "", Has(user, AccessRight.Read, at))),
             "delete_range" =>
                 from at in Ranges
                 let bounds = (at.A == "" ? "" : $"start={Url(at.A)}&") + (at.B == "" ? "" : $"end={Url(at.B)}")
                 select (bounds == "" ? "all=true" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
-            "multi_get" =>
-                from key in Keys
-                from ofView in (string[])["", $",'view':'{view}'"]
-                select ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']{ofView}}}",
-                    Reads("a") && Reads(key) && (ofView == "" || Has(user, AccessRight.View))),
             "batch" =>
             [
                 .. from key in Keys

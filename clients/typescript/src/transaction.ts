@@ -244,7 +244,11 @@ export async function transact<T>(
       if (returned && (await tx.commit(keyTurn))) return returned.result;
       turn = tx.turn;
       if (count > 1) await pause(backOffMs(count - 2));
-      if (now() >= deadline) throw new KvError("conflict", `the transaction conflicted ${count} times`);
+      if (now() >= deadline)
+        throw new KvError(
+          "conflict",
+          `the timeout ended in run ${count} of the transaction, while other writers were updating its keys`,
+        );
     }
   } finally {
     keyTurn.leave?.();

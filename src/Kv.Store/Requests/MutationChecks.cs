@@ -5,7 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Store.Requests;
 
 /// <summary>Refuses wrong mutations by name, before they cost anything.</summary>
-internal static class MutationChecks
+public static class MutationChecks
 {
     private static readonly ulong TtlMsMax = (ulong)Limits.TimeToLiveMax.TotalMilliseconds;
 
@@ -120,7 +120,7 @@ internal static class MutationChecks
     private static RegionError TooLarge(string field, string what, int bytes, Limits limits) => Errors.Invalid(
         field, $"the {what} has {bytes} bytes, at most {limits.ValueBytesMax} are allowed (limits.valueBytesMax)");
 
-    private static RegionError? Ttl(Mutation mutation) => mutation.Kind switch
+    public static RegionError? Ttl(Mutation mutation) => mutation.Kind switch
     {
         MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs == 0 || mutation.TtlMs > TtlMsMax =>
             Errors.Invalid("ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),

@@ -27,8 +27,6 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     /// <summary>The longest cursor fits.</summary>
     private const int FormBytesMax = 9 << 20;
 
-    private const string JsonLimitName = "the limit of a JSON body; a value has at most limits.valueBytesMax";
-
     private readonly Dictionary<string, ByteString> _query = [];
 
     public HttpContext Http => http;
@@ -142,7 +140,7 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
     {
         // The largest value fits in base64, and again as a condition.
         bytesMax = Math.Max(bytesMax, 3 * limits.ValueBytesMax);
-        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, JsonLimitName, ApiRoute.JsonCopies);
+        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
         if (body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
         {
             await call.Port.WaitForTurnAsync();
@@ -222,7 +220,12 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
         {
             if (bytes > bytesMax)
             {
-                throw new GatewayException(Failure.TooLarge, $"the body has more than {bytesMax} bytes ({limitName})");
+                string why = $"the body has more than {bytesMax} bytes ({limitName})";
+                throw new GatewayException(
+                    Failure.TooLarge,
+                    bytesMax == limits.ValueBytesMax
+                        ? why
+                        : $"{why}; a value has at most {limits.ValueBytesMax} (limits.valueBytesMax)");
             }
         }
     }

@@ -5,6 +5,7 @@ using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Routing;
+using Kv.Store.Requests;
 
 namespace Kv.Server.Http.Api;
 
@@ -120,6 +121,7 @@ internal static class TransactionRoutes
         Mutation mutation = write.Text("op") is "put" or "delete" or "add" or "append"
             ? ToMutation(write)
             : throw write.Error("in a read, op must be put, delete, add or append");
+        GatewayException.ThrowIf(MutationChecks.Ttl(mutation));
         return RequestChecks.Mutation(mutation, limits) is { } invalid ? throw invalid : mutation;
     }
 

@@ -80,7 +80,11 @@ public final class Transaction {
       turn = tx.turn;
       Loop.pause(count > 1 ? Loop.backOffMs(count - 2) : 0, Loop::isInterrupted);
       if (Loop.now() >= deadline) {
-        throw new KvException(Kind.CONFLICT, "the transaction conflicted " + count + " times");
+        throw new KvException(
+            Kind.CONFLICT,
+            "the timeout ended in run "
+                + count
+                + " of the transaction, while other writers were updating its keys");
       }
     }
   }
