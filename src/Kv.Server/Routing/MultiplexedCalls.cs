@@ -45,6 +45,9 @@ internal sealed class MultiplexedCalls<T>(
     private readonly List<Task<CallResult<T>>> _unsent = [];
     private PortCall[] _ports = [];
 
+    /// <summary>Of the results that are not sent yet. Each call adds its own.</summary>
+    private long _readyBytes;
+
     /// <summary>Whether the calls pass when their tenant's other requests are rejected.</summary>
     public bool IsUrgent { get; init; }
 
@@ -72,7 +75,7 @@ internal sealed class MultiplexedCalls<T>(
             while (_unsent.Count > 0)
             {
                 await Task.WhenAny(_unsent);
-                if (!all.IsCompleted && ReadyBytes() < MessageBytesTarget)
+                if (!all.IsCompleted && Interlocked.Read(ref _readyBytes) < MessageBytesTarget)
                 {
                     await all.WaitAsync(GatherTime, router.Clock, CancellationToken.None)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -101,6 +104,7 @@ internal sealed class MultiplexedCalls<T>(
         {
             GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes, IsUrgent));
             (T result, long bytes) = await asked.Run(call);
+            Interlocked.Add(ref _readyBytes, bytes);
             return new CallResult<T>(index, result, bytes, Failure: null);
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
@@ -109,9 +113,6 @@ internal sealed class MultiplexedCalls<T>(
             return new CallResult<T>(index, Result: default, Bytes: 0, failure);
         }
     }
-
-    private long ReadyBytes() =>
-        _unsent.Sum(static one => one.IsCompletedSuccessfully ? one.Result.Bytes : 0);
 
     private async Task SendReadyAsync(Func<List<CallResult<T>>, Task> send)
     {
@@ -127,6 +128,7 @@ internal sealed class MultiplexedCalls<T>(
             }
         }
 
+        Interlocked.Add(ref _readyBytes, -bytes);
         await _carrier.AwaitClientAsync(new ValueTask(send(ready)));
         ready.ForEach(sent => _ports[sent.Index].Dispose());
     }
