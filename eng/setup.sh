@@ -83,7 +83,8 @@ missing_packages() {
     command -v prometheus >/dev/null 2>&1 || echo prometheus
     command -v ip >/dev/null 2>&1 || echo iproute2
     command -v curl >/dev/null 2>&1 || echo curl
-    command -v protoc-gen-go >/dev/null 2>&1 || printf '%s\n' protobuf-compiler protoc-gen-go
+    # Debian's Go libraries bring an older plugin of this name, which has no --version and no optional fields.
+    protoc-gen-go --version </dev/null >/dev/null 2>&1 || printf '%s\n' protobuf-compiler protoc-gen-go
     /usr/bin/python3 -c 'import ensurepip, wheel' 2>/dev/null || printf '%s\n' python3-venv python3-wheel
     /usr/bin/python3 -c 'import aiohttp, gevent, gunicorn' 2>/dev/null ||
       printf '%s\n' python3-{aiohttp,gevent,gunicorn}
