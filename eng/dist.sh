@@ -37,7 +37,7 @@ build_debian_package() {
   [ "$name" != linux-arm64 ] || architecture=arm64
   ln -s -t "$root/usr/bin" /opt/kvstore/{kvserver,kvctl}
   install -m 644 -t "$root/lib/systemd/system" config/kvserver.service config/backup/kvbackup.timer \
-    config/standby/*.service
+    config/backup/kvarchive.service config/standby/*.service
   install -D -m 644 -t "$root/usr/share/kvstore" config/debian/kvstandby.default
   # The package cannot know whether there is a node_exporter, so its backups write no metric.
   sed 's|^ExecStart=.*|ExecStart=/opt/kvstore/kvbackup.sh --points /var/backups/kvstore 7|' \

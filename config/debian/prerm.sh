@@ -3,5 +3,6 @@
 set -euo pipefail
 
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-  systemctl disable --now kvserver.service kvbackup.timer kvstandby-send.service kvstandby-apply.service
+  systemctl disable --now kvserver.service kvbackup.timer kvarchive.service kvstandby-send.service \
+    kvstandby-apply.service
 fi

@@ -109,6 +109,24 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 29h30m
         exp_samples: []
+  - name: an archive that is enabled, stops, and is retired
+    interval: 1m
+    input_series:
+      - { series: 'kv_placement_archived_seconds{job="kvstore"}', values: 0x9 600+60x10 1200x19 0x9 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="KvArchiveLags"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: []
   - name: a delayed standby whose services stop, until it is promoted
     interval: 1m
     input_series:

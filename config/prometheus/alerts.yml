@@ -161,6 +161,14 @@ groups:
         annotations:
           summary: "The cluster has no verified backup of the last 26 hours"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvbackuptooold
+      - alert: KvArchiveLags
+        # The metric is a time, so this also fires when the service is dead. It is 0 without an archive.
+        expr: time() - max by (job) (kv_placement_archived_seconds > 0) > 120
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of steps is more than two minutes behind the cluster"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvarchivelags
       - alert: KvStandbyLags
         # The metrics are times, so this also fires when both services are dead, and for a first copy that takes long.
         expr: >

@@ -134,6 +134,7 @@ internal static class CtlCommandLine
         root.Add(ExportCommand.Build(runner));
         root.Add(BackupCommands.Build(runner));
         root.Add(RestoreCommand.Build(runner));
+        root.Add(ArchiveCommands.Build(runner));
         root.Add(StandbyCommands.Build(runner));
         root.Add(ClusterCommands.Build(runner));
         root.Add(StoreCommands.Build(runner));

@@ -9,7 +9,7 @@ internal static class RootHelp
     private static readonly (string Title, string Names)[] Groups =
     [
         ("Keys", "put get exists getput add append delete delete-range scan watch txn lock sequence"),
-        ("Files and backups", "import export backup restore standby"),
+        ("Files and backups", "import export backup archive restore standby"),
         ("Cluster", "cluster store region config quota upgrade unsafe"),
         ("Placement", "placement scheduler operator explain hot"),
         ("Security", "cert user role access"),

@@ -20,5 +20,8 @@ public sealed record PlacementNumbers(
     /// <summary>Null = the cluster is no standby.</summary>
     public Protocol.V1.StandbyProgress? Standby { get; init; }
 
+    /// <summary>The archive has every write up to this time; 0 = the cluster has no archive.</summary>
+    public ulong ArchivedUnixMs { get; init; }
+
     public IReadOnlyList<Protocol.V1.Quota> Quotas { get; init; } = [];
 }

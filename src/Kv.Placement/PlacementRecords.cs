@@ -23,6 +23,8 @@ internal static class PlacementRecords
 
     public static readonly byte[] BackupKey = "placement/backup"u8.ToArray();
 
+    public static readonly byte[] ArchiveKey = "placement/archive"u8.ToArray();
+
     public static readonly byte[] StandbyKey = "placement/standby"u8.ToArray();
 
     public static readonly byte[] PairingKey = "placement/pairing"u8.ToArray();

@@ -153,6 +153,11 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                     write.Allowed && (kind is StepKind.Decide or StepKind.Settle or StepKind.Forget || Reads(anchor))),
             "ViewStep" => [(With(), Has(user, AccessRight.View))],
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
+            "RecordArchive" =>
+            [
+                (With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.View)
+                    && Has(user, AccessRight.Read, ("", ""))),
+            ],
             "RecordStandby" or "Pair" =>
                 [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
             "PrefixSizes" =>

@@ -66,6 +66,9 @@ internal static class AdminMethods
     public static readonly GrpcMethod<RecordBackupRequest, RecordBackupResponse> RecordBackup =
         new(Service, "RecordBackup");
 
+    public static readonly GrpcMethod<RecordArchiveRequest, RecordArchiveResponse> RecordArchive =
+        new(Service, "RecordArchive");
+
     public static readonly GrpcMethod<SetQuotaRequest, SetQuotaResponse> SetQuota = new(Service, "SetQuota");
 
     public static readonly GrpcMethod<PrefixSizesRequest, PrefixSizesResponse> PrefixSizes =

@@ -117,6 +117,10 @@ public sealed partial class KvAdmin
         RecordBackupRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.RecordBackup, request, cancellationToken);
 
+    internal ValueTask<RecordArchiveResponse> RecordArchiveAsync(
+        RecordArchiveRequest request, CancellationToken cancellationToken) =>
+        CallAsync(AdminMethods.RecordArchive, request, cancellationToken);
+
     /// <summary>Records the progress of this cluster as a standby.</summary>
     internal ValueTask<RecordStandbyResponse> RecordStandbyAsync(
         RecordStandbyRequest request, CancellationToken cancellationToken) =>

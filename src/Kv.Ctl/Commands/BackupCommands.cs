@@ -4,6 +4,7 @@ using Kv.Client.Admin;
 using Kv.Ctl.Output;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
+using Kv.Recovery.Archive;
 using Kv.Recovery.Backup;
 using Kv.Recovery.Data;
 
@@ -73,7 +74,8 @@ internal static class BackupCommands
     private static Command BuildList(CommandRunner runner)
     {
         Argument<string> folder = Folder("The directory whose subdirectories are the backups.");
-        var command = new Command("list", "Lists the backups in a directory, the oldest first, without a cluster.")
+        var command = new Command(
+            "list", "Lists the backups and the restorable spans of time in a directory, without a cluster.")
         {
             folder,
         };
@@ -82,7 +84,9 @@ internal static class BackupCommands
             string parent = context.Parsed.GetRequiredValue(folder);
             IReadOnlyList<CatalogEntry> entries = BackupCatalog.Read(new ReadOnlyFileSystem(), parent);
             WarnOfFutureDates(context, entries);
-            context.Print(BackupReports.List(entries));
+            using var archive = StepArchive.Open(ArchiveDirectory.ForReading(parent), entries);
+            MomentDirectory.WarnOfFaults(context, archive);
+            context.Print(BackupReports.List(entries).List(ArchiveReports.Spans(archive)));
             return Task.FromResult(ExitCode.Success);
         });
         return command;
@@ -90,7 +94,7 @@ internal static class BackupCommands
 
     private static Command BuildVerify(CommandRunner runner)
     {
-        Argument<string> folder = Folder("The backup directory.");
+        Argument<string> folder = Folder("The backup directory, or the directory of an archive's restore points.");
         var record = new Option<bool>("--record")
         {
             Description = "Records the backup's time in its cluster, for 'cluster status' and the alert.",
@@ -116,9 +120,31 @@ internal static class BackupCommands
         return ExitCode.Success;
     }
 
+    private static async Task<int> VerifyArchiveAsync(
+        CommandContext context, string folder, CancellationToken cancellationToken)
+    {
+        var directory = ArchiveDirectory.ForReading(folder);
+        using var archive = StepArchive.Open(directory, directory.ReadBackups());
+        IReadOnlyList<DamagedBackupException> damage =
+            await ArchiveCheckup.RunAsync(directory, archive, cancellationToken);
+        context.Print(new Report().Fact("whole", "whole", Cell.Of(damage.Count == 0))
+            .List(ArchiveReports.Spans(archive)).List(BackupReports.Damage(damage)));
+        if (archive.Chains.LastOrDefault() is { Bases.Count: 0 })
+        {
+            context.Warn("the newest steps have no restore point yet, so they cannot be restored");
+        }
+
+        return damage.Count == 0 ? ExitCode.Success : throw BackupVerifier.Corrupt(folder, damage);
+    }
+
     private static async Task<int> VerifyAsync(
         CommandContext context, string folder, bool records, CancellationToken cancellationToken)
     {
+        if (!records && Directory.Exists(ArchiveDirectory.ForReading(folder).Folder))
+        {
+            return await VerifyArchiveAsync(context, folder, cancellationToken);
+        }
+
         var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
         if (records && backup.Manifest.Range is not null)
         {

@@ -51,14 +51,22 @@ internal sealed class BackupCopyOptions
         });
     }
 
+    /// <summary>For a command that takes only restore points.</summary>
+    public void AddRateTo(Command command) => command.Add(_rate);
+
+    public BackupOptions ReadRate(ParseResult parsed, string folder) => new()
+    {
+        Folder = folder,
+        Concurrency = ConcurrencyPreset,
+        BytesPerSecond = (long)parsed.GetValue(_rate) * MiB,
+    };
+
     public BackupOptions Read(ParseResult parsed, string folder)
     {
-        var options = new BackupOptions
+        BackupOptions options = ReadRate(parsed, folder) with
         {
-            Folder = folder,
             Concurrency = parsed.GetValue(_concurrency),
             IsPerRegion = parsed.GetValue(PerRegion),
-            BytesPerSecond = (long)parsed.GetValue(_rate) * MiB,
         };
         return parsed.GetValue(Base) is { } full ? options.WithBase(full, earlier: null) : options;
     }

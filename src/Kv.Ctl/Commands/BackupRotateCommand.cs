@@ -34,16 +34,8 @@ internal static class BackupRotateCommand
         };
         bool hasRestic = Restic.IsConfigured(context.Environment.Variable);
         Bucket? bucket = hasRestic && options.TakesPoints ? OpenBucket(context) : null;
-        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
-        BackupOutput output = BackupCommands.OutputOf(context);
-        TimeProvider clock = TimeProvider.System;
-        var directory = new PointDirectory(new BackupFileSystem(), folder);
-        var state = new ScheduleState(folder);
-        var scheduled = new ScheduledBackup(
-            directory, state, admin, token => context.OpenDataAsync(BackupCommands.Patience, token), output, clock);
-
-        string? whyNot = await new Rotation(options, directory, state, scheduled, output, clock)
-            .RunAsync(bucket, taken => context.Print(BackupCommands.ReportOf(taken)), cancellationToken);
+        string? whyNot = await RotateAsync(
+            context, options, bucket, taken => context.Print(BackupCommands.ReportOf(taken)), cancellationToken);
         if (whyNot is not null)
         {
             context.Print(
@@ -56,7 +48,23 @@ internal static class BackupRotateCommand
             : ExitCode.Success;
     }
 
-    private static Bucket OpenBucket(CommandContext context)
+    /// <summary>Returns why no backup was due; null = one was taken.</summary>
+    public static async Task<string?> RotateAsync(
+        CommandContext context, RotationOptions options, Bucket? bucket, Action<TakenBackup> onTaken,
+        CancellationToken cancellationToken)
+    {
+        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
+        BackupOutput output = BackupCommands.OutputOf(context);
+        TimeProvider clock = TimeProvider.System;
+        var directory = new PointDirectory(new BackupFileSystem(), options.Copy.Folder);
+        var state = new ScheduleState(options.Copy.Folder);
+        var scheduled = new ScheduledBackup(
+            directory, state, admin, token => context.OpenDataAsync(BackupCommands.Patience, token), output, clock);
+        return await new Rotation(options, directory, state, scheduled, output, clock)
+            .RunAsync(bucket, onTaken, cancellationToken);
+    }
+
+    public static Bucket OpenBucket(CommandContext context)
     {
         var restic = new Restic(context.Environment.Variable, context.Environment.Error);
         if (restic.FindOpenPassword() is { } path)

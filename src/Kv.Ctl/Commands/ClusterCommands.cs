@@ -138,14 +138,20 @@ internal static class ClusterCommands
                 await IsHalfRestoredAsync(context, cancellationToken),
                 context.Format == OutputFormat.Plain
                     ? null
-                    : VerdictOf(await context.SurveyConfirmedAsync(cancellationToken), status.Standby));
+                    : VerdictOf(await context.SurveyConfirmedAsync(cancellationToken), status));
         });
         return command;
     }
 
-    private static string? VerdictOf(ClusterSurvey survey, StandbyProgress? standby) => survey.Answers.Count == 0
-        ? null
-        : new ClusterHealth(survey, SiteFindings.OfStandby(standby, TimeProvider.System.GetUtcNow())).Verdict;
+    private static string? VerdictOf(ClusterSurvey survey, ClusterStatusResponse? status) =>
+        survey.Answers.Count == 0 ? null : new ClusterHealth(survey, FindingsOf(status)).Verdict;
+
+    /// <summary>Of the services that record their progress in the cluster.</summary>
+    public static Finding[] FindingsOf(ClusterStatusResponse? status)
+    {
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        return [.. SiteFindings.OfStandby(status?.Standby, now), .. ArchiveFindings.Of(status, now)];
+    }
 
     /// <summary>Null = nobody can tell now, and the status must not wait for it.</summary>
     public static async Task<bool?> IsHalfRestoredAsync(CommandContext context, CancellationToken cancellationToken)

@@ -99,7 +99,7 @@ internal static class GetCommand
         }
     }
 
-    private static async Task PrintAsync(
+    public static async Task PrintAsync(
         CommandContext context, byte[] key, ReadOnlyMemory<byte> value, bool isRaw, CancellationToken cancellationToken)
     {
         TextWriter output = context.Environment.Output;

@@ -24,7 +24,7 @@ internal static class HealthCommands
         {
             ClusterSurvey survey = RequireResponse(await context.SurveyConfirmedAsync(cancellationToken));
             ClusterStatusResponse? status = await FindStatusAsync(context, cancellationToken);
-            List<Finding> more = [.. SiteFindings.OfStandby(status?.Standby, TimeProvider.System.GetUtcNow())];
+            List<Finding> more = [.. ClusterCommands.FindingsOf(status)];
             if (new ClusterHealth(survey).IsHealthy
                 && await ClusterCommands.IsHalfRestoredAsync(context, cancellationToken) == true)
             {

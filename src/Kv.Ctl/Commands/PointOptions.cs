@@ -9,7 +9,7 @@ namespace Kv.Ctl.Commands;
 /// <summary>How a user selects a restore point: by options, or by a question on the terminal.</summary>
 internal static class PointOptions
 {
-    public static Option<DateTimeOffset?> At(string description) => new("--at")
+    public static Option<DateTimeOffset?> At(string description, string name = "--at") => new(name)
     {
         Description = description,
         HelpName = "time",

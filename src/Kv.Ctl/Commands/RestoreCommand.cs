@@ -28,7 +28,12 @@ internal static class RestoreCommand
         CommandContext context, RestoreOptions options, CancellationToken cancellationToken)
     {
         ParseResult parsed = context.Parsed;
-        FinishedBackup backup = await OpenAsync(context, options, cancellationToken);
+        string folder = parsed.GetRequiredValue(options.Folder);
+        using MomentDirectory? directory =
+            parsed.GetValue(options.At) is null ? null : new MomentDirectory(context, folder);
+        FinishedBackup backup = directory is null
+            ? FinishedBackup.Open(new ReadOnlyFileSystem(), folder)
+            : await ChooseAsync(context, options, directory, cancellationToken);
         if (backup.Manifest.Range is null && !options.IsPartial(parsed.CommandResult))
         {
             return await RestoreAllAsync(context, options, backup, cancellationToken);
@@ -55,45 +60,35 @@ internal static class RestoreCommand
             .RunAsync(parsed.GetValue(options.DryRun), parsed.GetValue(options.Yes), cancellationToken);
     }
 
-    private static async Task<FinishedBackup> OpenAsync(
-        CommandContext context, RestoreOptions options, CancellationToken cancellationToken)
+    private static async Task<FinishedBackup> ChooseAsync(
+        CommandContext context, RestoreOptions options, MomentDirectory directory, CancellationToken cancellationToken)
     {
-        var files = new ReadOnlyFileSystem();
-        string folder = context.Parsed.GetRequiredValue(options.Folder);
-        if (context.Parsed.GetValue(options.At) is not { } time)
-        {
-            return FinishedBackup.Open(files, folder);
-        }
-
-        PointCandidate[] points = BackupCatalog.ReadPoints(files, folder, context.Warn);
+        DateTimeOffset at = context.Parsed.GetValue(options.At)!.Value;
         ulong? named = context.Parsed.GetValue(options.Cluster);
-        ulong? own = null;
+        if (options.IsPartial(context.Parsed.CommandResult))
+        {
+            return await directory.ChooseAsync(at, named, named ?? await ReadIdAsync());
+        }
 
         // The cluster of a full restore is new: its own points are not the ones that are wanted.
-        if (named is null && options.IsPartial(context.Parsed.CommandResult))
+        FinishedBackup chosen = await directory.ChooseAsync(at, named);
+        await using IKvData target = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
+        if (await RestoreMark.FindAsync(target.Client, cancellationToken) is not { } mark || mark.At != at
+            || mark.Backup == chosen.Manifest.Id || directory.Moments.Find(mark.Backup) is not { } first
+            || first.Manifest.ClusterId != chosen.Manifest.ClusterId)
+        {
+            return chosen;
+        }
+
+        await context.Environment.Error.WriteLineAsync(
+            MessageText.OneLine($"but this resumes an earlier restore, so {RestoreMoment.Describe(first)}"));
+        return first;
+
+        async Task<ulong> ReadIdAsync()
         {
             await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
-            ulong id = await ClusterDescription.ReadIdAsync(data, cancellationToken);
-            own = points.Any(point => point.ClusterId == id) ? id : null;
+            return await ClusterDescription.ReadIdAsync(data, cancellationToken);
         }
-
-        PointCandidate chosen = await PointOptions.ChoiceIn(context, folder)
-            .ChooseAsync(points, time, named ?? SitePoints.FindPrimaryAt(points, own, time));
-
-        // The points of 0.6.0 do not say which site served.
-        if (named is null && points.Where(point => point.ClusterId != chosen.ClusterId && point.Term >= chosen.Term)
-            .LastOrDefault(point => point.Time > chosen.Time && point.Time <= time) is { } nearer)
-        {
-            throw CtlException.Failure(
-                $"{nearer.Name} of another cluster is nearer than {chosen.Name}; name the cluster that was the primary "
-                    + $"then, with --cluster {new Base.ClusterId(nearer.ClusterId)} or --cluster "
-                    + new Base.ClusterId(chosen.ClusterId));
-        }
-
-        var backup = FinishedBackup.Open(files, chosen.Name);
-        await context.Environment.Error.WriteLineAsync(
-            MessageText.OneLine(RestoreMoment.DescribeChosen(files, backup, folder, time)));
-        return backup;
     }
 
     /// <summary>Null = the choice by --at has named the moment already.</summary>
@@ -109,6 +104,7 @@ internal static class RestoreCommand
         long? advance = context.Parsed.GetValue(options.AdvanceSequences);
         CheckupResult checkup =
             await new BackupVerifier(output).RequireWholeAsync(backup, KvRange.All, cancellationToken);
+        backup = backup.Counted(checkup.Contents);
         await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
         await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
         await RequireClosedAsync(context, options, backup, cancellationToken);
@@ -118,6 +114,7 @@ internal static class RestoreCommand
         var restore = new FullRestore(data, admin, context.Parsed.GetValue(options.Concurrency), output)
         {
             Announcement = MomentOf(context.Parsed, options, backup),
+            At = context.Parsed.GetValue(options.At),
         };
         long expiredCount = await restore.RunAsync(backup, checkup.Contents, advance, isDryRun, cancellationToken);
         context.Print(BackupReports

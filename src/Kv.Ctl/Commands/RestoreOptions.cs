@@ -13,8 +13,8 @@ internal sealed class RestoreOptions
         BackupCommands.Folder("The backup directory; with --at, the directory that holds the backups.");
 
     public Option<DateTimeOffset?> At { get; } = PointOptions.At(
-        "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'. A backup with "
-            + "--per-region is no restore point.");
+        "Chooses the newest restore point or archived step up to this time, such as 2027-01-05T14:07:03Z, or 'latest'. "
+            + "A backup with --per-region is no restore point.");
 
     public Option<ulong?> Cluster { get; } = PointOptions.Cluster(
         "--cluster", "With --at, chooses among the restore points of this cluster. With --lost, allows its backup.");

@@ -19,14 +19,7 @@ internal static class ScanCommand
     public static Command Build(CommandRunner runner)
     {
         var range = new RangeOptions();
-        var limit = new Option<long?>("--limit", "-n")
-        {
-            Description =
-                $"The maximum number of rows; 0 = no limit (default: {TableRowsDefault} in a table, else no limit).",
-            HelpName = "n",
-            CustomParser = result =>
-                CommandArguments.Parse(result, text => CommandArguments.Number(text, 0L, long.MaxValue)),
-        };
+        Option<long?> limit = Limit();
         var reverse = new Option<bool>("--reverse", "-r") { Description = "Scans in descending key order." };
         var keysOnly = new Option<bool>("--keys-only", "-k") { Description = "Prints only the keys." };
         var command = new Command("scan", "Prints keys and values in the order of keys.");
@@ -36,41 +29,50 @@ internal static class ScanCommand
         command.Options.Add(keysOnly);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            bool isTable = context.Format == OutputFormat.Table;
-            long rows = context.Parsed.GetValue(limit) ?? (isTable ? TableRowsDefault : 0);
-            if (isTable && (rows == 0 || rows > TableRowsMax))
-            {
-                rows = TableRowsMax;
-            }
-
-            ScanRange wanted = range.Range(context.Parsed) with
+            ScanRange keys = range.Range(context.Parsed) with
             {
                 Reverse = context.Parsed.GetValue(reverse),
                 KeysOnly = context.Parsed.GetValue(keysOnly),
-                Limit = rows,
             };
             await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            if (isTable)
-            {
-                await PrintTableAsync(context, data, wanted, cancellationToken);
-            }
-            else
-            {
-                await PrintLinesAsync(context, data, wanted, cancellationToken);
-            }
-
+            await PrintAsync(
+                context, keys, context.Parsed.GetValue(limit), wanted => data.ScanAsync(wanted, cancellationToken));
             return ExitCode.Success;
         });
         return command;
     }
 
+    public static Option<long?> Limit() => new("--limit", "-n")
+    {
+        Description =
+            $"The maximum number of rows; 0 = no limit (default: {TableRowsDefault} in a table, else no limit).",
+        HelpName = "n",
+        CustomParser = static result =>
+            CommandArguments.Parse<long?>(result, static text => CommandArguments.Number(text, 0L, long.MaxValue)),
+    };
+
+    /// <summary>
+    /// Prints the rows that <paramref name="scan"/> reads of the range, up to the limit that it gets.
+    /// </summary>
+    public static Task PrintAsync(
+        CommandContext context, ScanRange range, long? limit, Func<ScanRange, IAsyncEnumerable<KeyValueRow>> scan)
+    {
+        if (context.Format != OutputFormat.Table)
+        {
+            return PrintLinesAsync(context, range, scan(range with { Limit = limit ?? 0 }));
+        }
+
+        long rows = limit is 0 or > TableRowsMax ? TableRowsMax : limit ?? TableRowsDefault;
+        return PrintTableAsync(context, range with { Limit = rows }, scan(range with { Limit = rows + 1 }));
+    }
+
     // One row more than is shown tells whether there are more.
     private static async Task PrintTableAsync(
-        CommandContext context, IKvData data, ScanRange range, CancellationToken cancellationToken)
+        CommandContext context, ScanRange range, IAsyncEnumerable<KeyValueRow> rows)
     {
         var list = new ReportList(
             "rows", range.KeysOnly ? [new("key", "key")] : [new("key", "key"), new("value", "value")]);
-        await foreach (KeyValueRow row in data.ScanAsync(range with { Limit = range.Limit + 1 }, cancellationToken))
+        await foreach (KeyValueRow row in rows)
         {
             if (list.Rows.Count == range.Limit)
             {
@@ -98,10 +100,10 @@ internal static class ScanCommand
     }
 
     private static async Task PrintLinesAsync(
-        CommandContext context, IKvData data, ScanRange range, CancellationToken cancellationToken)
+        CommandContext context, ScanRange range, IAsyncEnumerable<KeyValueRow> rows)
     {
         var line = new ArrayBufferWriter<byte>();
-        await foreach (KeyValueRow row in data.ScanAsync(range, cancellationToken))
+        await foreach (KeyValueRow row in rows)
         {
             if (context.Format == OutputFormat.Json)
             {

@@ -33,8 +33,20 @@ internal static class StandbyCommands
     {
         Clock = TimeProvider.System,
         Process = Guid.NewGuid().ToString("N"),
-        Log = line =>
-            context.Environment.Error.WriteLine($"{TimeProvider.System.GetUtcNow():s}Z {MessageText.OneLine(line)}"),
+        Log = LogOf(context),
+    };
+
+    public static Action<string> LogOf(CommandContext context) => line =>
+        context.Environment.Error.WriteLine($"{TimeProvider.System.GetUtcNow():s}Z {MessageText.OneLine(line)}");
+
+    public static Option<int> PausePercent() => new("--pause-percent")
+    {
+        Description = "The share of the time for which steps may pause the primary's writers. More gives a shorter "
+            + "lag with many regions (default: 1).",
+        HelpName = "n",
+        CustomParser =
+            static result => CommandArguments.Parse(result, static text => CommandArguments.Number(text, 1, 50)),
+        DefaultValueFactory = static _ => 1,
     };
 
     /// <summary>Runs work that an interruption leaves half done, and says what to do then.</summary>
@@ -106,15 +118,7 @@ internal static class StandbyCommands
     private static Command Send(CommandRunner runner)
     {
         var primary = new PrimaryOptions(isRequired: true, PrimaryHelp);
-        var percent = new Option<int>("--pause-percent")
-        {
-            Description = "The share of the time for which steps may pause the primary's writers. More gives a shorter "
-                + "lag with many regions (default: 1).",
-            HelpName = "n",
-            CustomParser =
-                static result => CommandArguments.Parse(result, static text => CommandArguments.Number(text, 1, 50)),
-            DefaultValueFactory = static _ => 1,
-        };
+        Option<int> percent = PausePercent();
         var command = new Command(
             "send", "Sends the primary's changes to the standby. Run it at the primary's site.") { percent };
         primary.AddTo(command);

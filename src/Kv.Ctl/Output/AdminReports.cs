@@ -55,6 +55,7 @@ internal static partial class AdminReports
             .FactNotPlain(
                 "last verified backup", "last_backup_unix_ms",
                 answer.LastBackupUnixMs == 0 ? Cell.None : BackupReports.PointOf(answer.LastBackupUnixMs))
+            .FactNotPlain("archive lag", "archive_lag_ms", StandbyReports.LagSince(answer.ArchivedUnixMs))
             .FactNotPlain("standby", "standby", Cell.Of(answer.Standby is not null))
             .FactNotPlain("standby lag", "standby_lag_ms", StandbyReports.LagOf(answer.Standby))
             .Fact("answered by", "answered_by", Address(answer.AnsweredBy))

@@ -10,16 +10,17 @@ internal static class BackupReports
     public static Report Checkup(FinishedBackup backup, CheckupResult checkup)
     {
         (IReadOnlyList<DamagedBackupException> damage, BackupContents contents) = checkup;
-        var list = new ReportList("damage", [new("damaged", "file"), new("what", "reason")]) { IsText = true };
-        foreach (DamagedBackupException one in damage)
-        {
-            list.Rows.Add([Cell.Of(one.File), Cell.Of(one.Reason)]);
-        }
-
         return Describe(new Report().Fact("whole", "whole", Cell.Of(damage.Count == 0)), backup.Folder, backup.Manifest)
             .FactNotPlain("needs limits.keyBytesMax", "key_bytes_max", Cell.Id((ulong)contents.KeyBytesMax))
             .FactNotPlain("needs limits.valueBytesMax", "value_bytes_max", Cell.Id((ulong)contents.ValueBytesMax))
-            .List(list);
+            .List(Damage(damage));
+    }
+
+    public static ReportList Damage(IEnumerable<DamagedBackupException> damage)
+    {
+        var list = new ReportList("damage", [new("damaged", "file"), new("what", "reason")]) { IsText = true };
+        list.Rows.AddRange(damage.Select(static one => (Cell[])[Cell.Of(one.File), Cell.Of(one.Reason)]));
+        return list;
     }
 
     /// <summary>For people it is rounded up, so that it selects this point when it is given to --at.</summary>

@@ -27,8 +27,11 @@ internal static class StandbyReports
         .Fact("holds the state of", "unix_ms", Time(moment));
 
     /// <summary>For the cluster's status, from what the service apply has recorded.</summary>
-    public static Cell LagOf(StandbyProgress? progress) => progress is { ReceivedUnixMs: > 0 }
-        ? Span(TimeProvider.System.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds((long)progress.ReceivedUnixMs))
+    public static Cell LagOf(StandbyProgress? progress) => LagSince(progress?.ReceivedUnixMs ?? 0);
+
+    /// <param name="unixMs">0 = there is no lag to show.</param>
+    public static Cell LagSince(ulong unixMs) => unixMs > 0
+        ? Span(TimeProvider.System.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds((long)unixMs))
         : Cell.None;
 
     private static string NameOf(StandbyState state) => state.Role.Phase == StandbyPhase.Cancelled ? "cancelling"

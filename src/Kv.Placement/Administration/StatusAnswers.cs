@@ -27,6 +27,7 @@ internal sealed class StatusAnswers(Leadership lead)
             PolicyVersion = lead.Driver.State.Policy.Version,
             NewestProtocol = ProtocolVersion.Newest,
             Standby = lead.Standby.Progress,
+            ArchivedUnixMs = lead.Archive.UnixMs,
             LastBackupUnixMs = lead.LastBackup.UnixMs,
             Quotas = { lead.Quotas.All },
         };

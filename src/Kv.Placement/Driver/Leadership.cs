@@ -33,6 +33,7 @@ internal sealed class Leadership
         Settings = new ClusterSettings(this);
         Access = new ClusterPolicy(driver.State, Records, driver.Clock, () => IsOver);
         LastBackup = new LastBackup(Records, driver.Clock);
+        Archive = new ArchiveRecorder(Records, driver.Clock);
         Standby = new StandbyRecorder(Records);
         Pairing = new PairingRecorder(Records);
         Stores = new StoreTable(this);
@@ -93,6 +94,8 @@ internal sealed class Leadership
     public ClusterPolicy Access { get; }
 
     public LastBackup LastBackup { get; }
+
+    public ArchiveRecorder Archive { get; }
 
     public ClusterQuotas Quotas { get; }
 
@@ -181,6 +184,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.BackupKey))
         {
             LastBackup.Load(BackupRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.ArchiveKey))
+        {
+            Archive.Load(BackupRecord.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().SequenceEqual(PlacementRecords.StandbyKey))
         {

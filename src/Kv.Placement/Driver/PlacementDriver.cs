@@ -322,6 +322,11 @@ public sealed class PlacementDriver : Pump
         Post(done, lead => lead.AfterRecord(
             PlacementRecords.BackupKey, done, () => lead.LastBackup.Record(request, lead.Cluster.ClusterId, done)));
 
+    /// <summary>Records up to when the cluster's steps are archived.</summary>
+    public void Ask(RecordArchiveRequest request, Action<Answer<RecordArchiveResponse>> done) =>
+        Post(done, lead => lead.AfterRecord(
+            PlacementRecords.ArchiveKey, done, () => lead.Archive.Record(request, lead.Cluster.ClusterId, done)));
+
     /// <summary>Records the progress of this cluster as a standby.</summary>
     public void Ask(RecordStandbyRequest request, Action<Answer<RecordStandbyResponse>> done) => Post(
         done,

@@ -75,6 +75,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         repairs.BytesLeft,
         repairs.MsLeft)
     {
+        ArchivedUnixMs = lead.Archive.UnixMs,
         Standby = lead.Standby.Progress,
         Quotas = lead.Quotas.All,
     };

@@ -14,6 +14,8 @@ internal sealed record CatalogEntry(string Folder, BackupManifest? Manifest, str
 
     /// <summary>A scheduled run has found its rows to be corrupt.</summary>
     public bool IsMarkedCorrupt { get; init; }
+
+    public bool IsUsablePoint => this is { Manifest.IsRestorePoint: true, Fault: null, IsMarkedCorrupt: false };
 }
 
 /// <summary>The backups in the subdirectories of one directory, known by their manifests alone.</summary>
@@ -41,12 +43,11 @@ internal static class BackupCatalog
     }
 
     /// <summary>The backups that show the whole cluster at one moment, each named by its directory.</summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="parent">The directory with the backups.</param>
+    /// <param name="entries">All backups of a directory.</param>
+    /// <param name="parent">That directory.</param>
     /// <param name="warn">Receives each directory that may be a restore point, but cannot be read.</param>
-    public static PointCandidate[] ReadPoints(IFileSystem files, string parent, Action<string> warn)
+    public static PointCandidate[] PointsOf(IReadOnlyList<CatalogEntry> entries, string parent, Action<string> warn)
     {
-        IReadOnlyList<CatalogEntry> entries = Read(files, parent);
         CatalogEntry[] unread = [.. entries.Where(static entry => entry is { Manifest: null, IsUnfinished: false })];
         foreach (CatalogEntry entry in unread)
         {

@@ -40,15 +40,19 @@ internal static class BackupCheckup
         FinishedBackup backup, BackupRegion region, TransferCounters counters, CancellationToken cancellationToken)
     {
         // The checksums of a full backup already cover all its rows.
-        RowDigest? digest = backup.Manifest.Base is null || region.Whole is null ? null : new RowDigest();
+        RowDigest? digest = !backup.IsDifferential || region.Whole is null ? null : new RowDigest();
         BackupContents contents = default;
-        await foreach (KvViewRow row in backup.ReadRangeAsync(region.Range))
+        IAsyncEnumerable<KvViewRow> pointRows = backup.ReadPointAsync(region.Range).Select(row =>
+        {
+            digest?.Add(row);
+            counters.Advance(RowCodec.BytesOf(row));
+            return row;
+        });
+        await foreach (KvViewRow row in backup.Replay(pointRows, region.Range))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            digest?.Add(row);
             contents = contents.Plus(BackupContents.Of(row));
             counters.AddRow(RowCodec.BytesOf(row));
-            counters.Advance(RowCodec.BytesOf(row));
         }
 
         if (digest is not null && digest.Summary != region.Whole)

@@ -10,14 +10,27 @@ namespace Kv.Recovery.Backup;
 /// <param name="ValueBytesMax">The longest value.</param>
 internal readonly record struct BackupContents(long SequenceCount, long LeaseCount, int KeyBytesMax, int ValueBytesMax)
 {
+    public long RowCount { get; private init; }
+
+    /// <summary>Of keys and values.</summary>
+    public long Bytes { get; private init; }
+
     public static BackupContents Of(KvViewRow row) =>
-        new(row.Sequence is null ? 0 : 1, row.Lease is null ? 0 : 1, row.Key.Length, row.Value?.Length ?? 0);
+        new(row.Sequence is null ? 0 : 1, row.Lease is null ? 0 : 1, row.Key.Length, row.Value?.Length ?? 0)
+        {
+            RowCount = 1,
+            Bytes = RowCodec.BytesOf(row),
+        };
 
     public BackupContents Plus(BackupContents other) => new(
         SequenceCount + other.SequenceCount,
         LeaseCount + other.LeaseCount,
         Math.Max(KeyBytesMax, other.KeyBytesMax),
-        Math.Max(ValueBytesMax, other.ValueBytesMax));
+        Math.Max(ValueBytesMax, other.ValueBytesMax))
+    {
+        RowCount = RowCount + other.RowCount,
+        Bytes = Bytes + other.Bytes,
+    };
 
     /// <exception cref="RecoveryException">A cluster with these limits would reject one of the rows.</exception>
     public void RequireWithin(Limits limits)

@@ -51,10 +51,19 @@ internal sealed record BackupManifest
     /// <summary>Of the text that it was read from; 0 = it was not read.</summary>
     public uint Checksum { get; init; }
 
-    /// <summary>Of the cluster's rows, also of those that only the base holds.</summary>
-    public long RowCount => Regions.Sum(static region => region.Whole?.RowCount ?? region.RowCount);
+    /// <summary>The id of the restore point that archived steps are laid over; null = it is a backup itself.</summary>
+    public Guid? ReplayedPoint { get; init; }
 
-    public long Bytes => Regions.Sum(static region => region.WholeBytes);
+    /// <summary>
+    /// Of the rows after those steps, once they have been read. The regions count those of the point.
+    /// </summary>
+    public BackupContents? Replayed { get; init; }
+
+    /// <summary>Of the cluster's rows, also of those that only the base holds.</summary>
+    public long RowCount =>
+        Replayed?.RowCount ?? Regions.Sum(static region => region.Whole?.RowCount ?? region.RowCount);
+
+    public long Bytes => Replayed?.Bytes ?? Regions.Sum(static region => region.WholeBytes);
 
     public long FileBytes => Regions.Sum(static region => region.FileBytes);
 
@@ -71,7 +80,7 @@ internal sealed record BackupManifest
     public DateTimeOffset Date => DateAt(TimeProvider.System.GetUtcNow());
 
     /// <inheritdoc cref="TimeText.Format"/>
-    public string PointText => TimeText.Format(Date);
+    public string PointText => ReplayedPoint is null ? TimeText.Format(Date) : TimeText.FormatExact(Date);
 
     public string Kind => this switch
     {
@@ -82,5 +91,6 @@ internal sealed record BackupManifest
     };
 
     /// <summary>Region time stays ahead long after a store's clock was corrected. Then kvctl's clock counts.</summary>
-    public DateTimeOffset DateAt(DateTimeOffset now) => FutureDates.IsFuture(RegionTime, now) ? Time : PointTime;
+    public DateTimeOffset DateAt(DateTimeOffset now) =>
+        ReplayedPoint is not null || FutureDates.IsFuture(RegionTime, now) ? Time : PointTime;
 }

@@ -4,6 +4,9 @@ using Kv.Engine.Files;
 
 namespace Kv.Recovery.Backup;
 
+/// <summary>Turns the rows that a restore point has in a range into those of a later moment.</summary>
+internal delegate IAsyncEnumerable<KvViewRow> RowReplay(IAsyncEnumerable<KvViewRow> pointRows, KvRange range);
+
 /// <summary>A folder with a whole backup, for reading. Any thread may read a region.</summary>
 internal sealed class FinishedBackup
 {
@@ -26,6 +29,11 @@ internal sealed class FinishedBackup
     public string Folder { get; }
 
     public BackupManifest Manifest { get; }
+
+    public bool IsDifferential => _base is not null;
+
+    /// <summary>Changes nothing, unless this stands for an archived step.</summary>
+    public RowReplay Replay { get; private init; } = static (rows, _) => rows;
 
     /// <exception cref="RecoveryException">
     /// There is no backup, an unfinished one, or one of a newer format (<see cref="RecoveryCause.Failure"/>); or its
@@ -85,16 +93,27 @@ internal sealed class FinishedBackup
         }
     }
 
+    /// <summary>A later moment, which has the files of this restore point.</summary>
+    public FinishedBackup WithSteps(BackupManifest manifest, RowReplay replay) =>
+        new(_files, Folder, manifest, _base) { Replay = replay };
+
+    /// <summary>With the numbers of all its rows, which the manifest of a restore point has already.</summary>
+    public FinishedBackup Counted(BackupContents contents) =>
+        Manifest.ReplayedPoint is null ? this : WithSteps(Manifest with { Replayed = contents }, Replay);
+
     /// <summary>The rows in the file of a region; see <see cref="RegionFileReader"/>.</summary>
     public IEnumerable<IReadOnlyList<KvViewRow>> ReadBlocks(BackupRegion region) =>
-        RegionFileReader.ReadBlocks(_files, Folder, Manifest.Id, region);
+        RegionFileReader.ReadBlocks(_files, Folder, Manifest.ReplayedPoint ?? Manifest.Id, region);
 
     public IEnumerable<BackupRegion> RegionsIn(KvRange range) =>
         Manifest.Regions.Where(region => region.Range.And(range) is not null);
 
     /// <summary>The rows that the cluster held in the range, in key order. Expired ones are among them.</summary>
     /// <exception cref="DamagedBackupException">On the way: a file of it or of its base is corrupt.</exception>
-    public IAsyncEnumerable<KvViewRow> ReadRangeAsync(KvRange range)
+    public IAsyncEnumerable<KvViewRow> ReadRangeAsync(KvRange range) => Replay(ReadPointAsync(range), range);
+
+    /// <summary>The same before <see cref="Replay"/>.</summary>
+    public IAsyncEnumerable<KvViewRow> ReadPointAsync(KvRange range)
     {
         IAsyncEnumerable<KvViewRow> own = ReadFiles(range).ToAsyncEnumerable();
         return _base is null ? own : RowDiff.OverlayAsync(_base.ReadAsBaseAsync(range), own);

@@ -11,13 +11,16 @@ internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, 
     /// <summary>What the user reads after the checks and before the first write; null = nothing.</summary>
     public string? Announcement { get; init; }
 
+    /// <inheritdoc cref="RestoreMark.At"/>
+    public DateTimeOffset? At { get; init; }
+
     /// <summary>Returns the number of keys that were left out because they have expired.</summary>
     public async Task<long> RunAsync(
         FinishedBackup backup, BackupContents contents, long? sequenceAdvance, bool isDryRun,
         CancellationToken cancellationToken)
     {
         var counters = new TransferCounters();
-        var runner = new RestoreRunner(data, admin, backup, concurrency, counters, output.Messages);
+        var runner = new RestoreRunner(data, admin, backup, concurrency, counters, output.Messages) { At = At };
         RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
         contents.RequireWithin(ClusterDescription.LimitsOf(data));
         if (backup.Manifest.RowCount == 0)

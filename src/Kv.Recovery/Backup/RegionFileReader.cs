@@ -42,7 +42,7 @@ internal static class RegionFileReader
         CheckBeginning(file, path, backup, region);
     }
 
-    private static IFile Open(IFileSystem files, string path, string name)
+    public static IFile Open(IFileSystem files, string path, string name)
     {
         try
         {
@@ -115,7 +115,7 @@ internal static class RegionFileReader
         }
     }
 
-    private static void ReadAll(IFile file, string name, long offset, Span<byte> destination)
+    public static void ReadAll(IFile file, string name, long offset, Span<byte> destination)
     {
         try
         {

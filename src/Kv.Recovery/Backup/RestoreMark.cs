@@ -22,6 +22,12 @@ internal sealed record RestoreMark
     /// <summary>The backup that is restored.</summary>
     public required Guid Backup { get; init; }
 
+    /// <summary>The time by which it was chosen; null = the user has named it.</summary>
+    public DateTimeOffset? At { get; init; }
+
+    /// <inheritdoc cref="BackupManifest.ReplayedPoint"/>
+    public Guid? Point { get; init; }
+
     /// <summary>What the revisions of the cluster were raised to.</summary>
     public required ulong Revision { get; init; }
 
@@ -39,6 +45,7 @@ internal sealed record RestoreMark
     public static RestoreMark New(BackupManifest manifest, ulong revision) => new()
     {
         Backup = manifest.Id,
+        Point = manifest.ReplayedPoint,
         Revision = revision,
         Written = new byte[(manifest.Regions.Count + 7) / 8],
     };
@@ -63,6 +70,11 @@ internal sealed record RestoreMark
         ? this with { SequenceAdvance = advance, Written = new byte[Written.Length] }
         : this;
 
+    /// <summary>A step may be replayed from another restore point by now, which has other regions.</summary>
+    public RestoreMark For(BackupManifest manifest) => manifest.ReplayedPoint == Point
+        ? this
+        : New(manifest, Revision) with { At = At, SequenceAdvance = SequenceAdvance };
+
     public bool IsWritten(int region) => (Written[region / 8] & (1 << (region % 8))) != 0;
 
     /// <summary>Notes it of a region; not for use by several threads.</summary>
@@ -84,6 +96,16 @@ internal sealed record RestoreMark
             json.WriteString("revision", Revision.ToString(CultureInfo.InvariantCulture));
             json.WriteBase64String("written", Written);
             json.WriteNumber("advance", SequenceAdvance);
+            if (At is { } at)
+            {
+                json.WriteString("at", at);
+            }
+
+            if (Point is { } point)
+            {
+                json.WriteString("point", point);
+            }
+
             json.WriteEndObject();
         }
 
@@ -101,6 +123,8 @@ internal sealed record RestoreMark
                 ? new RestoreMark
                 {
                     Backup = root.GetProperty("backup").GetGuid(),
+                    At = root.TryGetProperty("at", out JsonElement at) ? at.GetDateTimeOffset() : null,
+                    Point = root.TryGetProperty("point", out JsonElement point) ? point.GetGuid() : null,
                     Run = root.GetProperty("run").GetGuid(),
                     Revision = ulong.Parse(
                         root.GetProperty("revision").GetString() ?? "", CultureInfo.InvariantCulture),

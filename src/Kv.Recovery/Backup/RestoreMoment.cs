@@ -9,6 +9,11 @@ internal static class RestoreMoment
     public static string Describe(FinishedBackup backup)
     {
         BackupManifest manifest = backup.Manifest;
+        if (manifest.ReplayedPoint is not null)
+        {
+            return $"the moment is {manifest.PointText}, from {backup.Folder} and the archived steps after it";
+        }
+
         return manifest.IsOneMoment
             ? $"the restore point is {backup.Folder}, of {manifest.PointText}"
             : $"{backup.Folder} shows each region at its own moment, from {TimeText.Format(manifest.Time)} to "
@@ -22,12 +27,18 @@ internal static class RestoreMoment
         CatalogEntry? newest = backup.Manifest.Range is not null
             ? null
             : ReadLater(files, Path.GetFullPath(Path.Combine(backup.Folder, "..")), backup.Manifest)
-                .LastOrDefault(IsUsable);
+                .LastOrDefault(static entry => entry.IsUsablePoint);
         return newest is null ? Describe(backup) : $"{Describe(backup)}; the newest beside it is {NameOf(newest)}";
     }
 
-    /// <summary>For the point that was chosen among the backups in a directory by a time.</summary>
-    public static string DescribeChosen(IFileSystem files, FinishedBackup backup, string parent, DateTimeOffset at)
+    /// <summary>For the moment that was chosen in a directory by a time.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="backup">The moment.</param>
+    /// <param name="parent">The directory with the backups.</param>
+    /// <param name="at">The time.</param>
+    /// <param name="nextStep">The time of the first restorable step after it; null = there is none.</param>
+    public static string DescribeChosen(
+        IFileSystem files, FinishedBackup backup, string parent, DateTimeOffset at, DateTimeOffset? nextStep)
     {
         CatalogEntry[] later = ReadLater(files, parent, backup.Manifest);
         string text = Describe(backup);
@@ -37,13 +48,14 @@ internal static class RestoreMoment
             text += $"; {NameOf(skipped)}, is nearer, but {why}";
         }
 
-        return later.FirstOrDefault(entry => IsUsable(entry) && entry.Manifest!.Date > at) is { } next
-            ? $"{text}; the first after --at is {NameOf(next)}"
-            : text;
-    }
+        CatalogEntry? next = later.FirstOrDefault(entry => entry.IsUsablePoint && entry.Manifest!.Date > at);
+        if (nextStep is { } time && !(next?.Manifest!.Date < time))
+        {
+            return $"{text}; the next moment is {TimeText.FormatExact(time)}";
+        }
 
-    private static bool IsUsable(CatalogEntry entry) =>
-        entry is { Manifest.IsRestorePoint: true, Fault: null, IsMarkedCorrupt: false };
+        return next is null ? text : $"{text}; the first after --at is {NameOf(next)}";
+    }
 
     private static string NameOf(CatalogEntry entry) => $"{entry.Folder}, of {entry.Manifest!.PointText}";
 

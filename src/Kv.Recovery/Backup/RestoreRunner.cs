@@ -24,6 +24,9 @@ internal sealed class RestoreRunner(
     private readonly RestoredRows _rows = new(data.Client, TimeProvider.System);
     private (RestoreMark? Mark, ulong Revision)? _found;
 
+    /// <inheritdoc cref="RestoreMark.At"/>
+    public DateTimeOffset? At { get; init; }
+
     /// <summary>Values that were left out because their time was over.</summary>
     public long EndedCount => _rows.EndedCount;
 
@@ -37,8 +40,11 @@ internal sealed class RestoreRunner(
     public async Task RunAsync(long sequenceAdvance, CancellationToken cancellationToken)
     {
         (RestoreMark? found, ulong revision) = _found ?? await FindAsync(cancellationToken);
-        RestoreMark mark =
-            found ?? RestoreMark.New(backup.Manifest, _target.ChooseRevision(TimeProvider.System.GetUtcNow()));
+        RestoreMark mark = found?.For(backup.Manifest)
+            ?? RestoreMark.New(backup.Manifest, _target.ChooseRevision(TimeProvider.System.GetUtcNow())) with
+            {
+                At = At,
+            };
         using RestoreClaim claim = await RestoreClaim.TakeAsync(
             _client, mark.AdvancedBy(sequenceAdvance), revision, cancellationToken);
         Task<Protocol.V1.ClusterStatusResponse> status = admin.ClusterStatusAsync(cancellationToken).AsTask();
@@ -64,7 +70,7 @@ internal sealed class RestoreRunner(
             ? (mark, value.Revision)
             : throw RecoveryException.Failure(
                 $"the cluster holds a part of another backup, {mark.Backup}; finish that restore with its own "
-                    + "directory, or restore into a new cluster");
+                    + $"directory{(mark.At is null ? "" : " and --at")}, or restore into a new cluster");
     }
 
     /// <summary>Most blocks make one entry of the raft log.</summary>

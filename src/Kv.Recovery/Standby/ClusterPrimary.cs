@@ -20,6 +20,9 @@ internal sealed class ClusterPrimary(IKvClient client, DemotionGrant? grant = nu
 
     public WriteSwitch Modes { get; } = WriteSwitch.Of(client, grant);
 
+    /// <summary>False = it is the cluster of --seeds, so its errors need not name it.</summary>
+    public bool IsSecondCluster { get; init; } = true;
+
     /// <summary>Other errors of the same command concern the standby.</summary>
     public static KvException Named(KvException cause) =>
         cause is KvInvalidRequestException or { IsClusterReplaced: true }
@@ -70,9 +73,9 @@ internal sealed class ClusterPrimary(IKvClient client, DemotionGrant? grant = nu
             }
             catch (OperationCanceledException) when (stall is not null)
             {
-                throw Named(stall);
+                throw IsSecondCluster ? Named(stall) : stall;
             }
-            catch (KvAccessDeniedException cause)
+            catch (KvAccessDeniedException cause) when (IsSecondCluster)
             {
                 throw Named(cause);
             }

@@ -34,15 +34,13 @@ internal static class PrimaryHistory
         RevisionMap copied = KvCursor.Parse(sent.Cursor).Revisions;
         foreach (ViewPart part in view)
         {
-            ulong before = copied.Within(KeyInterval.Of(part.Start.Span, part.End.Span)).Max(span => span.Revision);
-            if (part.Revision > before + RecoveryJumpMin && part.Region.Epoch.ConfVersion >= Epoch.RecoveryStep)
+            if (HasJumped(part, copied) && part.Region.Epoch.ConfVersion >= Epoch.RecoveryStep)
             {
                 return "the primary has had an unsafe recovery, and may have lost writes that the standby has; "
                     + "promote the standby, which keeps them";
             }
 
-            // Later writes raise the revision again, but not the stamp.
-            if (part.Revision < before || part.Opened.Standby?.Stamp < sent.ViewStamp)
+            if (HasGoneBack(part, copied, sent.ViewStamp))
             {
                 return "the primary has lost writes that the standby has, as after a start from older directories; "
                     + "promote the standby, which keeps them";
@@ -51,4 +49,16 @@ internal static class PrimaryHistory
 
         return null;
     }
+
+    /// <summary>Whether a recovery, a restore or a promotion has raised the part's revision since a view.</summary>
+    public static bool HasJumped(ViewPart part, RevisionMap earlier) =>
+        part.Revision > RevisionIn(earlier, part) + RecoveryJumpMin;
+
+    /// <summary>Whether the part lacks writes of a view. Later writes raise its revision again, but not its stamp.
+    /// </summary>
+    public static bool HasGoneBack(ViewPart part, RevisionMap earlier, ulong stamp) =>
+        part.Revision < RevisionIn(earlier, part) || part.Opened.Standby?.Stamp < stamp;
+
+    private static ulong RevisionIn(RevisionMap view, ViewPart part) =>
+        view.Within(KeyInterval.Of(part.Start.Span, part.End.Span)).Max(static span => span.Revision);
 }

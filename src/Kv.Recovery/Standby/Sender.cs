@@ -1,7 +1,6 @@
-// Owns the steps from a primary to its standby. The watch names the keys that have changed, and a view supplies their
-// rows. Invariant: every key that differs between the last step's view and a later one is marked (Standby law).
+// Owns the steps from a primary to its standby, which a StepSource cuts. Invariant: a step's header commits last, and
+// only if the primary has the history of the step before (Standby law).
 using Google.Protobuf;
-using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -16,17 +15,8 @@ namespace Kv.Recovery.Standby;
 internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions options, Fence? held = null)
     : IAsyncDisposable
 {
-    private static readonly TimeSpan IdleLook = TimeSpan.FromMilliseconds(100);
-
     private readonly Fence _fence = held ?? new(standby, StandbyKeys.SendFence, options.Process);
-    private readonly StepPace _pace = new(options);
-    private ChangeTracker? _tracker;
-
-    /// <summary>The marks of a step stay here until its header is known to be committed.</summary>
-    private ChangeMarks _unsent = new(options.MarkBytesMax);
-
-    /// <summary>Marks since the last step are missing, so the next one asks the primary for them again.</summary>
-    private bool _mustCatchUp;
+    private readonly StepSource _source = new(primary, options);
     private StandbyRole _role = null!;
     private SentSteps _sent = null!;
     private ulong _standbyId;
@@ -34,11 +24,11 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     /// <inheritdoc cref="StepWriter.OnRow"/>
     public Action<ViewRow>? OnRow { get; init; }
 
-    private ChangeTracker Tracker => _tracker!;
+    private ChangeTracker Tracker => _source.Tracker;
 
     private KvCursor? LastCursor => _sent.Cursor is { } cursor ? KvCursor.Parse(cursor) : null;
 
-    private bool HasChanges => _sent.WholeAt is null || _mustCatchUp || !_unsent.IsEmpty || Tracker.HasMarks;
+    private bool HasChanges => _sent.WholeAt is null || _source.HasChanges;
 
     /// <summary>Sends steps until it is cancelled.</summary>
     /// <exception cref="RecoveryException">It must not go on.</exception>
@@ -60,7 +50,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task SendOnceAsync(Func<ViewReader, Task>? inspect, CancellationToken cancellationToken)
     {
-        if (_tracker is null)
+        if (!_source.IsTracking)
         {
             await BeginAsync(cancellationToken);
         }
@@ -68,18 +58,18 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         await SendStepAsync(inspect, cancellationToken);
     }
 
-    public ValueTask DisposeAsync() => _tracker?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => _source.DisposeAsync();
 
     /// <summary>Also after each failure. Nothing is written before the primary is known to be the right one.</summary>
     private async Task BeginAsync(CancellationToken cancellationToken)
     {
-        if (_tracker is null)
+        if (!_source.IsTracking)
         {
             StandbyState first = await StandbyState.ReadAsync(standby, cancellationToken);
             _standbyId = await standby.GetClusterIdAsync(cancellationToken);
             _role = first.Role;
             _sent = first.Sent;
-            await TrackAsync(LastCursor);
+            await _source.TrackAsync(LastCursor);
         }
 
         await Tracker.SyncAsync(cancellationToken);
@@ -91,17 +81,11 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         if (_sent.Cursor is null && state.Sent.Cursor is { } sentMeanwhile)
         {
             // The watch has begun from now, which may be after the view of that step.
-            await TrackAsync(KvCursor.Parse(sentMeanwhile));
+            await _source.TrackAsync(KvCursor.Parse(sentMeanwhile));
         }
 
         _sent = state.Sent;
         await _fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Step(_role.Id, _sent.Number + 1)), cancellationToken);
-    }
-
-    private async Task TrackAsync(KvCursor? from)
-    {
-        await DisposeAsync();
-        _tracker = new ChangeTracker(primary, from, options.MarkBytesMax);
     }
 
     private void RequireSameStandby(StandbyState state)
@@ -123,7 +107,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     {
         if (HasChanges)
         {
-            await options.PauseAsync(_pace.TimeLeft, cancellationToken);
+            await options.PauseAsync(_source.Pace.TimeLeft, cancellationToken);
             await SendStepAsync(inspect: null, cancellationToken);
         }
         else if (!Tracker.IsFollowing
@@ -133,7 +117,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         }
         else
         {
-            await options.PauseAsync(IdleLook, cancellationToken);
+            await options.PauseAsync(StepOptions.IdleLook, cancellationToken);
         }
     }
 
@@ -160,7 +144,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
             await StandbyRecords.ReadAsync<AppliedSteps>(standby, StandbyKeys.Applied, cancellationToken);
         if (applied is { Mismatch: { } range } && applied.MismatchCount > _sent.RepairCount)
         {
-            _unsent.Add(range.ToInterval());
+            _source.Mark(range.ToInterval());
         }
 
         return applied?.MismatchCount ?? 0;
@@ -170,26 +154,14 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     {
         await options.WaitForSpaceAsync(standby, cancellationToken);
         long repairCount = await MarkMismatchAsync(cancellationToken);
-
-        // What is marked by now is in the view. What is marked later may not be, so it stays for the next step too.
-        Tracker.MoveTo(_unsent);
-        _pace.BeginStep();
-        ulong stamp = Math.Max((ulong)options.Clock.GetUtcNow().UtcTicks, _sent.ViewStamp + 1);
-        var mark = new StandbyView { StandbyId = _standbyId, Stamp = stamp, PreviousStamp = _sent.ViewStamp };
-        await using PrimaryView view = await primary.OpenViewAsync(mark, _pace.AddPause, cancellationToken);
-        DateTimeOffset time = options.Clock.GetUtcNow();
+        await using StepView view = await _source.OpenViewAsync(_standbyId, _sent.ViewStamp, cancellationToken);
+        (DateTimeOffset time, ulong stamp) = (view.Time, view.Stamp);
         await RequireSuccessorAsync(view.Reader, cancellationToken);
-        await Tracker.SyncAsync(cancellationToken);
-        _mustCatchUp |= !Tracker.TryCopyTo(_unsent);
 
         long number = _sent.Number + 1;
         await using var writer = new StepWriter(view.Reader, standby, _fence, _role, number, options) { OnRow = OnRow };
-        if (_mustCatchUp)
-        {
-            await CatchUpAsync(view.Reader.Cursor, writer, cancellationToken);
-        }
-
-        await writer.WriteAsync(_unsent, cancellationToken);
+        await _source.TakeMarksAsync(
+            view, LastCursor, marks => writer.WriteAsync(marks, cancellationToken), cancellationToken);
         var rest = KeyInterval.Of(_sent.NextKey, []);
         var header = new StepHeader(time, ChunkCount: 0, IsWhole: true);
         byte[]? nextKey;
@@ -216,38 +188,12 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
             WholeAt = _sent.WholeAt ?? (header.IsWhole ? time : null),
             NextKey = nextKey,
             RepairCount = repairCount,
-            PauseMs = _pace.Pause.TotalMilliseconds,
-            IntervalMs = _pace.Interval.TotalMilliseconds,
+            PauseMs = _source.Pace.Pause.TotalMilliseconds,
+            IntervalMs = _source.Pace.Interval.TotalMilliseconds,
         };
         byte[] stored = StandbyRecords.Write(header with { ChunkCount = writer.ChunkCount });
         await CommitAsync(next, [StandbyKeys.Row(StandbyKeys.Header(_role.Id, number), stored)], cancellationToken);
-        _unsent = new ChangeMarks(options.MarkBytesMax);
-        _mustCatchUp = false;
-    }
-
-    /// <summary>Writes the keys that have changed since the last step, as many at a time as the memory holds.</summary>
-    private async Task CatchUpAsync(KvCursor view, StepWriter writer, CancellationToken cancellationToken)
-    {
-        options.Log("catching up: more keys have changed than one step remembers");
-        await TrackAsync(view);
-        await Tracker.SyncAsync(cancellationToken);
-        var marks = new ChangeMarks(options.MarkBytesMax / 8);
-        await foreach (KvChanges batch in primary.WatchAsync(LastCursor, cancellationToken))
-        {
-            marks.Add(batch.Response.Changes);
-            if (marks.IsFull || batch.IsCurrent)
-            {
-                await writer.WriteAsync(marks, cancellationToken);
-                marks = new ChangeMarks(options.MarkBytesMax / 8);
-            }
-
-            if (batch.IsCurrent)
-            {
-                return;
-            }
-        }
-
-        throw Invariant.Unreachable("a watch has ended without an error");
+        _source.OnCommitted();
     }
 
     /// <summary>

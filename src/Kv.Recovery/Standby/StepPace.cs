@@ -3,7 +3,7 @@ namespace Kv.Recovery.Standby;
 /// <summary>
 /// Spaces the steps so that their views pause the primary's writers for no more than their share of the time.
 /// </summary>
-internal sealed class StepPace(StandbyOptions options)
+internal sealed class StepPace(StepOptions options)
 {
     /// <summary>One slow opening lengthens several intervals a little, and not one by much.</summary>
     private const int AveragedSteps = 8;

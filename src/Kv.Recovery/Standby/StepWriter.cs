@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -50,29 +49,16 @@ internal sealed class StepWriter(
 
     private async Task WriteKeysAsync(IEnumerable<ByteString> keys, CancellationToken cancellationToken)
     {
-        ByteString[] sorted = ViewReader.Sort(keys.Where(static key => !StandbyKeys.IsOwn(key.Span)));
-        await using IAsyncEnumerator<ViewRow> rows =
-            view.ReadSortedAsync(sorted, sequences: true, cancellationToken).GetAsyncEnumerator(cancellationToken);
-        bool hasRow = await rows.MoveNextAsync();
-        foreach (ByteString key in sorted)
+        IEnumerable<ByteString> copied = keys.Where(static key => !StandbyKeys.IsOwn(key.Span));
+        await foreach (ViewRow row in StepSource.ReadKeysAsync(view, copied, cancellationToken))
         {
-            if (hasRow && rows.Current.Key.Span.SequenceEqual(key.Span))
-            {
-                Add(Take(rows.Current));
-                hasRow = await rows.MoveNextAsync();
-            }
-            else
-            {
-                Add(new KvViewRow { Key = key.Memory });
-            }
-
+            Add(Take(row));
             if (IsBlockFull)
             {
                 await FlushAsync(range: null, cancellationToken);
             }
         }
 
-        Invariant.Require(!hasRow);
         await FlushAsync(range: null, cancellationToken);
     }
 

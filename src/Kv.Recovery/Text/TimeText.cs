@@ -35,6 +35,10 @@ internal static partial class TimeText
     public static string Format(DateTimeOffset time) => time.AddTicks(TimeSpan.TicksPerSecond - 1).ToUniversalTime()
         .ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
+    /// <summary>For a time in whole milliseconds, as one word that can be given to --at.</summary>
+    public static string FormatExact(DateTimeOffset time) =>
+        time.ToUniversalTime().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
     /// <summary>The library alone would guess the day of 01/02/2027, and take 12:00 for today.</summary>
     [GeneratedRegex("^ *[0-9]{4}-[0-9]{2}-[0-9]{2}([Tt ][0-9]{2}:[0-9]{2}|$)", RegexOptions.ExplicitCapture, 1_000)]
     private static partial Regex IsoStart();

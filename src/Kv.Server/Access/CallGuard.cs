@@ -26,9 +26,10 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
             Caller caller = PortCall.Of(context.GetHttpContext()).User;
             Need need = request is PrefixSizesRequest sizes ? ClusterSizes.NeedOf(sizes.Prefix) : new Need(right);
             Require(caller.Admit(method.Name, need));
-            if (request is RecordBackupRequest)
+            if (request is RecordBackupRequest or RecordArchiveRequest)
             {
                 // A user who cannot take a backup must not silence the alert for missing ones.
+                Require(caller.Admit(method.Name, new Need(AccessRight.View)));
                 Require(caller.Admit(method.Name, new Need(AccessRight.Read, ByteString.Empty, ByteString.Empty)));
             }
             else if (request is RecordStandbyRequest or PairRequest)

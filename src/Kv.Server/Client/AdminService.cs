@@ -90,6 +90,10 @@ internal sealed class AdminService(
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
         AskAsync<RecordBackupResponse>((placement, done) => placement.Ask(request, done), context);
 
+    public override Task<RecordArchiveResponse> RecordArchive(
+        RecordArchiveRequest request, ServerCallContext context) =>
+        AskAsync<RecordArchiveResponse>((placement, done) => placement.Ask(request, done), context);
+
     public override Task<PairResponse> Pair(PairRequest request, ServerCallContext context) =>
         AskAsync<PairResponse>((placement, done) => placement.Ask(request, done), context);
 

@@ -130,7 +130,8 @@ internal sealed class ClusterReader(KvClientOptions options, Func<ulong> ownStor
         byte[] json = await ComputeAsync(() =>
         {
             Finding[] standby = SiteFindings.OfStandby(status?.Standby, options.Clock.GetUtcNow());
-            Finding[] more = [.. RepairFindings.Of(known), .. standby, .. QuotaFindings.Of(status)];
+            Finding[] archive = ArchiveFindings.Of(status, options.Clock.GetUtcNow());
+            Finding[] more = [.. RepairFindings.Of(known), .. standby, .. archive, .. QuotaFindings.Of(status)];
             var page = ClusterPage.Of(unixMs, survey, stores, loads, open, more);
             return JsonSerializer.SerializeToUtf8Bytes(
                 page with

@@ -200,6 +200,8 @@ internal sealed class ServerMetrics
             "The time that those repairs will take at their pace so far; 0 = none, or not known yet.");
         Placement("kv.placement.last.backup.seconds", static n => (long)(n.LastBackupUnixMs / 1_000),
             "The Unix time of the newest verified backup; 0 = none was recorded.");
+        Placement("kv.placement.archived.seconds", static n => (long)(n.ArchivedUnixMs / 1_000),
+            "The Unix time up to which the archive has every write; 0 = the cluster has no archive.");
         Placement("kv.placement.standby", static n => n.Standby is null ? 0 : 1, "1 if this cluster is a standby.");
         Placement("kv.placement.standby.received.seconds", static n => (long)(n.Standby?.ReceivedUnixMs ?? 0) / 1_000,
             "The Unix time of the primary's state that a promotion would give; 0 = none yet.");

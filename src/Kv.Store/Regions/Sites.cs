@@ -19,11 +19,12 @@ internal static class Sites
             return null;
         }
 
-        IEnumerable<StandbyView> partners = regions.SelectMany(static region => region.Site?.Standbys ?? []);
+        IEnumerable<ulong> partners =
+            regions.SelectMany(static region => region.Site?.Standbys ?? []).Select(static view => view.StandbyId);
         return new Site
         {
             Mode = regions.Select(static region => region.WriteMode).Aggregate(WriteModes.Newer),
-            PartnerIds = { partners.Select(static view => view.StandbyId).Distinct() },
+            PartnerIds = { partners.Distinct().Where(static id => !ArchiveIds.Is(id)) },
         };
     }
 

@@ -156,7 +156,8 @@ public sealed class PointDirectoryTests : IDisposable
 
         async Task<string> ChooseAsync(DateTimeOffset now, ulong? clusterId, int? answer)
         {
-            PointCandidate[] points = BackupCatalog.ReadPoints(new ReadOnlyFileSystem(), Points.Folder, said.Add);
+            PointCandidate[] points = BackupCatalog.PointsOf(
+                BackupCatalog.Read(new ReadOnlyFileSystem(), Points.Folder), Points.Folder, said.Add);
             var choice = new PointChoice("here", now, said.Add, _ => answer);
             return Path.GetFileName((await choice.ChooseAsync(points, DateTimeOffset.MaxValue, clusterId)).Name);
         }
@@ -172,7 +173,9 @@ public sealed class PointDirectoryTests : IDisposable
         var choice = new PointChoice("here", DateTimeOffset.UtcNow, Assert.Fail, _ => null);
 
         PointCandidate chosen = await choice.ChooseAsync(
-            BackupCatalog.ReadPoints(new ReadOnlyFileSystem(), Points.Folder, Assert.Fail), Past.AddHours(3), null);
+            BackupCatalog.PointsOf(
+                BackupCatalog.Read(new ReadOnlyFileSystem(), Points.Folder), Points.Folder, Assert.Fail),
+            Past.AddHours(3), null);
 
         Assert.Equal(Points.PathOf(last), chosen.Name);
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Kv.Base;
+using Kv.Recovery.Archive;
 
 namespace Kv.Recovery.Backup.Schedule;
 
@@ -8,6 +9,9 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
 {
     /// <summary>Keeps the command line far below the system's limit.</summary>
     private const int ForgottenAtOnceMax = 1_000;
+
+    /// <summary>A removal needs the repository alone, so earlier snapshots of steps are removed together.</summary>
+    private const int StepSnapshotsMax = 12;
 
     private static readonly TimeSpan LockPatience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LockRetry = TimeSpan.FromSeconds(10);
@@ -47,6 +51,44 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
                 .Where(snapshot => snapshot.ClusterId == clusterId && snapshot.Point == point);
             await ForgetAsync(incomplete.Select(static snapshot => snapshot.ToStoredPoint()), cancellationToken);
             throw;
+        }
+    }
+
+    /// <summary>The snapshots of a cluster's archived steps, the oldest first. Each has all that were kept.</summary>
+    public async Task<BucketSnapshot[]> ReadStepsAsync(ulong clusterId, CancellationToken cancellationToken)
+    {
+        string tags = $"{BucketSnapshot.StepsTag},{new ClusterId(clusterId)}";
+        string json = await RunAsync(["snapshots", "--no-lock", "--json", "--tag", tags], cancellationToken);
+        return [.. BucketSnapshot.ParseAll(json).OrderBy(static snapshot => snapshot.UploadTime)];
+    }
+
+    /// <summary>
+    /// Uploads the steps in a directory of backups, and removes the earlier snapshots of that archive.
+    /// </summary>
+    public async Task UploadStepsAsync(
+        string folder, ulong clusterId, uint archive, CancellationToken cancellationToken)
+    {
+        string own = $"archive-{archive:x8}";
+        BucketSnapshot[] earlier = Array.FindAll(
+            await ReadStepsAsync(clusterId, cancellationToken), snapshot => snapshot.Tags.Contains(own));
+        await RunAsync(["unlock", "--quiet"], cancellationToken);
+
+        // A head could name a step that is newer than the upload.
+        await RunLockingAsync(
+            [
+                "backup", "--quiet", "--tag", $"{BucketSnapshot.StepsTag},{new ClusterId(clusterId)},{own}",
+                .. earlier.TakeLast(1).SelectMany(static parent => (string[])["--parent", parent.Id, "--ignore-inode"]),
+                "--exclude", $"*{BackupFormat.PartSuffix}", "--exclude", $"*{TimelineHead.Suffix}", "--exclude", "LOCK",
+                "--", StepFormat.FolderName,
+            ],
+            folder,
+            cancellationToken);
+        if (earlier.Length >= StepSnapshotsMax)
+        {
+            // One with a tag of the operator's stays.
+            await ForgetAsync(
+                earlier.Where(static one => one.Tags.Count == 3).Select(static one => one.ToStoredPoint()),
+                cancellationToken);
         }
     }
 

@@ -13,6 +13,9 @@ internal sealed record BucketSnapshot(
 {
     public const string Tag = "kvstore";
 
+    /// <summary>In place of <see cref="Tag"/>, on a snapshot of archived steps.</summary>
+    public const string StepsTag = "kvstore-steps";
+
     private const int ClusterIdDigits = 16;
     private const int ShortIdDigits = 8;
 

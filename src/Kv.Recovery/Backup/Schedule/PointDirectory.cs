@@ -1,4 +1,5 @@
 using Kv.Engine.Files;
+using Kv.Recovery.Archive;
 
 namespace Kv.Recovery.Backup.Schedule;
 
@@ -20,7 +21,9 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
     public IReadOnlyList<StoredPoint> ReadPoints()
     {
         CatalogEntry[] entries = ReadFinished();
-        return [.. entries.Select(entry => PointOf(entry, entries))];
+        using var archive = StepArchive.Open(ArchiveDirectory.ForReading(folder), entries);
+        HashSet<string> bases = [.. StepRetention.FindNeededPoints(archive)];
+        return [.. entries.Select(one => PointOf(one, entries) with { IsBaseOfSteps = bases.Contains(one.Folder) })];
     }
 
     /// <summary>A name that no directory has, even if the clock has been set back.</summary>

@@ -26,6 +26,7 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
                 var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), directory.PathOf(snapshot.Point));
                 output.Note(RestoreMoment.Describe(backup));
                 NoteNext(snapshots, chosen.ClusterId, at);
+                await DownloadStepsAsync(backup.Manifest, cancellationToken);
                 return (backup, snapshot);
             }
 
@@ -41,6 +42,18 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
             {
                 Directory.Delete(folder, recursive: true);
             }
+        }
+    }
+
+    private async Task DownloadStepsAsync(BackupManifest point, CancellationToken cancellationToken)
+    {
+        if (await bucket.ReadStepsAsync(point.ClusterId, cancellationToken) is [.., var steps]
+            && steps.UploadTime > point.Time)
+        {
+            await bucket.DownloadAsync(steps, directory.Folder, cancellationToken);
+            output.Note(
+                $"the archived steps of snapshot {steps.ShortId} are downloaded too; 'kvctl backup list "
+                    + $"{directory.Folder}' shows the moments that can be restored");
         }
     }
 

@@ -41,6 +41,9 @@ internal sealed class Pruning(
         if (!isDryRun && bucket is not null)
         {
             await bucket.ForgetAsync(Retention.Removed(remote), cancellationToken);
+            BucketSnapshot[] steps =
+                removedCluster is { } id ? await bucket.ReadStepsAsync(id, cancellationToken) : [];
+            await bucket.ForgetAsync(steps.Select(static one => one.ToStoredPoint()), cancellationToken);
             await bucket.PruneAsync(cancellationToken);
         }
 

@@ -120,6 +120,11 @@ internal sealed class Retention
             Keep(latest, "it has the latest writes, whatever its date");
         }
 
+        foreach (StoredPoint point in own.Where(static point => point.IsBaseOfSteps))
+        {
+            Keep(point, "the oldest archived steps need it");
+        }
+
         StoredPoint[] good = Array.FindAll(own, static point => !point.IsCorrupt);
         if (!policy.HasPoints)
         {

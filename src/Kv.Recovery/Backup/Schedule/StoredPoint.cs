@@ -21,6 +21,9 @@ internal sealed record StoredPoint
     /// <summary>A later run has found it to be corrupt.</summary>
     public bool IsCorrupt { get; init; }
 
+    /// <summary>Archived steps cannot be restored without it.</summary>
+    public bool IsBaseOfSteps { get; init; }
+
     /// <summary>How messages name it; null = by its name.</summary>
     public string? Title { get; init; }
 

@@ -1,0 +1,41 @@
+using Kv.Recovery.Backup;
+
+namespace Kv.Recovery.Archive;
+
+/// <summary>What the newest steps of an archive lack.</summary>
+internal enum PointNeed
+{
+    None,
+
+    /// <summary>
+    /// A restore point is newer than the last step, and gets its place among the steps by the next one.
+    /// </summary>
+    Step,
+
+    Point,
+}
+
+internal static class PointNeeds
+{
+    public static PointNeed Find(
+        ArchiveDirectory directory, IReadOnlyList<CatalogEntry> backups, ArchiveOptions options)
+    {
+        using var archive = StepArchive.Open(directory, backups);
+        if (archive.Chains.LastOrDefault() is not { } chain)
+        {
+            return PointNeed.None;
+        }
+
+        if (backups.Any(entry => entry.IsUsablePoint && entry.Manifest!.ClusterId == chain.ClusterId
+            && entry.Manifest.RegionTime > chain.Last.RegionTime))
+        {
+            return PointNeed.Step;
+        }
+
+        return chain.Bases is not [.., var newest]
+            || (options.Clock.GetUtcNow() - newest.Manifest.Time).Duration() >= options.PointInterval
+            || chain.FilesOf(newest.First + 1, long.MaxValue).Sum(static file => file.Bytes) > options.StepBytesMax
+                ? PointNeed.Point
+                : PointNeed.None;
+    }
+}
