@@ -183,7 +183,7 @@ while IFS='|' read -r symbol where what; do
   elif [ "$where" = sim ]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation)
-  elif [[ "$where" =~ ^(standby|switchover|parallel|outage|operators)$ ]]; then
+  elif [[ "$where" =~ ^(standby|archive|switchover|parallel|outage|operators)$ ]]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation "--$where")
   else

@@ -22,6 +22,25 @@ public sealed class StandbyTests
         Assert.Equal(Run(world).Hash, Run(world).Hash);
     }
 
+    [Fact]
+    public void OneWorld_IsArchivedStepByStep_AndRepeatsItself()
+    {
+        SimOptions world = SimOptions.Draw(seed: 5, stores: 3, regions: 3, faultSeconds: 8).WithArchive();
+
+        SimReport report = Run(world);
+
+        Assert.InRange(report.ByKind["archived steps"], 3, long.MaxValue);
+        Assert.Equal(report.Hash, Run(world).Hash);
+    }
+
+    [Long]
+    [Fact]
+    public void ManyWorlds_AreArchivedStepByStep() => Assert.All(
+        TestVariables.Seeds(first: 1, count: 40),
+        seed => Assert.InRange(
+            Run(SimOptions.Draw(seed, null, null, faultSeconds: 20).WithArchive()).ByKind["archived steps"],
+            1, long.MaxValue));
+
     [Long]
     [Fact]
     public void ManyWorlds_SwitchOver() => Assert.All(

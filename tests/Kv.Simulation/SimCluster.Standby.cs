@@ -5,6 +5,7 @@ namespace Kv.Simulation;
 public sealed partial class SimCluster
 {
     private int _standbySteps;
+    private int _archivedSteps;
 
     private SimStandby? BeginStandby()
     {
@@ -18,6 +19,35 @@ public sealed partial class SimCluster
             _options.SwitchesOver ? standby.NewFollowers(_clients[0].Pump.Options.Seeds, _network) : null;
         standby.Begin(_options.FaultSeconds, followers);
         return standby;
+    }
+
+    private SimArchive? BeginArchive()
+    {
+        SimArchive? archive =
+            _options.HasArchive ? new SimArchive(_clients[0].Pump, _clock, _events, _random.Fork(), AddProblem) : null;
+        archive?.Begin();
+        return archive;
+    }
+
+    private void CheckArchive(SimArchive? archive)
+    {
+        if (archive is null)
+        {
+            return;
+        }
+
+        archive.Settle();
+        for (int i = 0; i < 3 * ConvergeSeconds && !archive.IsCurrent; i++)
+        {
+            RunFor(1_000);
+        }
+
+        archive.Check();
+        archive.Dispose();
+        _archivedSteps = archive.JudgedCount;
+
+        // Its last calls end.
+        RunFor(9_000);
     }
 
     private void CheckStandby(SimStandby? standby)

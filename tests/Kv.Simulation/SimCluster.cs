@@ -112,6 +112,7 @@ public sealed partial class SimCluster
         BeginWatchers();
         BeginFairLock();
         SimStandby? standby = BeginStandby();
+        SimArchive? archive = BeginArchive();
         _clients.LastOrDefault()?.Token = "guest";
         ChangePolicy();
         _driver!.Begin();
@@ -141,6 +142,7 @@ public sealed partial class SimCluster
         CheckLiveness(electedBy);
         CheckFairLock();
         CheckStandby(standby);
+        CheckArchive(archive);
         ReadAll();
         CheckWatchers();
         _book.CheckFailed();
@@ -531,6 +533,11 @@ public sealed partial class SimCluster
         if (_fairLock is not null)
         {
             counts["fair lock queued"] = _fairLock.QueuedCount;
+        }
+
+        if (_options.HasArchive)
+        {
+            counts["archived steps"] = _archivedSteps;
         }
 
         if (_options.HasStandby)

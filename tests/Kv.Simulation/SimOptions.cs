@@ -110,6 +110,8 @@ public sealed record SimOptions
     /// <summary>The services of a standby follow the cluster, and the standby is promoted.</summary>
     public bool HasStandby { get; init; }
 
+    public bool HasArchive { get; init; }
+
     public bool SwitchesOver { get; init; }
 
     /// <summary>Clients commit in parallel whenever stores offer it, also where that is not worthwhile.</summary>
@@ -252,6 +254,9 @@ public sealed record SimOptions
         RolledBackWithinMs = 0,
         Store = Store with { WatchRingBytes = 256L << (int)(Seed % 13), WatchKeepMs = 1_000L << (int)(Seed % 5) },
     };
+
+    /// <summary>The same world with an archive. Every fourth has a standby beside it.</summary>
+    public SimOptions WithArchive() => WithStandby() with { HasArchive = true, HasStandby = Seed % 4 == 0 };
 
     /// <summary>The same world with a switchover to a standby. Its operator needs every right.</summary>
     public SimOptions WithSwitchover() => WithStandby() with { SwitchesOver = true, ChangesPolicy = false };

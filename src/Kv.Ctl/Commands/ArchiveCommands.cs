@@ -32,9 +32,13 @@ internal static class ArchiveCommands
     {
         Description = description,
         HelpName = "duration",
-        CustomParser = static result =>
-            CommandArguments.Parse<TimeSpan?>(result, static text => DurationText.ParseTimeToLive(text)),
+        CustomParser = static result => CommandArguments.Parse<TimeSpan?>(
+            result, static text => DurationText.ParseTimeToLive(WithUnit(text, "7d"))),
     };
+
+    /// <summary>A number that was meant as days or gigabytes would remove nearly all steps.</summary>
+    private static string WithUnit(string text, string example) =>
+        text is [.., >= '0' and <= '9'] ? throw new FormatException($"'{text}' needs a unit, as in {example}") : text;
 
     private static Command Run(CommandRunner runner)
     {
@@ -48,7 +52,8 @@ internal static class ArchiveCommands
         {
             Description = "Removes the oldest steps when all have this size (default: 20GiB).",
             HelpName = "size",
-            CustomParser = static result => CommandArguments.Parse<long?>(result, static text => SizeText.Parse(text)),
+            CustomParser = static result =>
+                CommandArguments.Parse<long?>(result, static text => SizeText.Parse(WithUnit(text, "20GiB"))),
         };
         Option<int> percent = StandbyCommands.PausePercent();
         var copy = new BackupCopyOptions();
@@ -119,7 +124,7 @@ internal static class ArchiveCommands
         return command;
     }
 
-    /// <summary>It connects anew each time, since the seeds may lead to another cluster by now.</summary>
+    /// <summary>It connects again each time, since the seeds may lead to another cluster by now.</summary>
     private static async Task RecordAsync(
         CommandContext context, RecordArchiveRequest request, CancellationToken cancellationToken)
     {

@@ -88,12 +88,12 @@ internal static class ArchiveReadCommands
             ParseResult parsed = context.Parsed;
             using var directory = new MomentDirectory(context, parsed.GetRequiredValue(folder));
             StepChain[] spans = SpansOf(directory, parsed.GetValue(cluster));
-            IAsyncEnumerable<KeyState> states = spans.ToAsyncEnumerable()
-                .SelectMany(span => KeyHistory.ReadAsync(directory.Moments.Files, span, parsed.GetRequiredValue(key)))
-                .Where(state => !(state.Time > parsed.GetValue(until)));
-            ReportList list = ArchiveReports.History();
-            list.Rows.AddRange(await states.TakeLast(parsed.GetValue(limit) + 1).Select(ArchiveReports.RowOf)
-                .ToListAsync(cancellationToken));
+            IAsyncEnumerable<Cell[]> rows = spans.ToAsyncEnumerable().SelectMany(span => KeyHistory
+                .ReadAsync(directory.Moments.Files, span, parsed.GetRequiredValue(key))
+                .Where(state => !(state.Time > parsed.GetValue(until)))
+                .Select(state => ArchiveReports.RowOf(span, state)));
+            ReportList list = ArchiveReports.History(spans);
+            list.Rows.AddRange(await rows.TakeLast(parsed.GetValue(limit) + 1).ToListAsync(cancellationToken));
             if (list.Rows.Count > parsed.GetValue(limit))
             {
                 list.Rows.RemoveAt(0);
@@ -127,7 +127,7 @@ internal static class ArchiveReadCommands
                 RowsOf(await ChooseAsync(context, directory, until, cluster), keys));
             ReportList list = ArchiveReports.Differences();
             int rowsMax = context.Parsed.GetValue(limit);
-            list.Rows.AddRange(await pairs.Where(static pair => !RowDiff.AreEqual(pair.Old, pair.New)).Take(rowsMax + 1)
+            list.Rows.AddRange(await pairs.Where(Differs).Take(rowsMax + 1)
                 .Select(ArchiveReports.RowOf).ToListAsync(cancellationToken));
             if (list.Rows.Count > rowsMax)
             {
@@ -142,6 +142,12 @@ internal static class ArchiveReadCommands
     }
 
     public static KvRange KeysOf(ScanRange range) => new(range.Start, range.End ?? []);
+
+    /// <summary>
+    /// A restored key expires some milliseconds after its original, which must not look like a change.
+    /// </summary>
+    private static bool Differs(RowPair pair) => !RowDiff.HaveSameValue(pair.Old, pair.New)
+        || !RowDiff.ExpireTogether(pair.Old, pair.New) || pair.Old.Sequence != pair.New.Sequence;
 
     private static Option<DateTimeOffset?> At(string name, string description) =>
         PointOptions.At($"{description} (default: latest).", name);
@@ -164,7 +170,7 @@ internal static class ArchiveReadCommands
 
     private static IAsyncEnumerable<KvViewRow> RowsOf(FinishedBackup moment, KvRange range)
     {
-        DateTimeOffset time = moment.Manifest.RegionTime;
+        DateTimeOffset time = new[] { moment.Manifest.Time, moment.Manifest.RegionTime }.Min();
         return moment.ReadRangeAsync(range).Select(row => Replay.AsOf(row, time));
     }
 

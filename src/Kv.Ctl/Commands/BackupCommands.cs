@@ -129,11 +129,6 @@ internal static class BackupCommands
             await ArchiveCheckup.RunAsync(directory, archive, cancellationToken);
         context.Print(new Report().Fact("whole", "whole", Cell.Of(damage.Count == 0))
             .List(ArchiveReports.Spans(archive)).List(BackupReports.Damage(damage)));
-        if (archive.Chains.LastOrDefault() is { Bases.Count: 0 })
-        {
-            context.Warn("the newest steps have no restore point yet, so they cannot be restored");
-        }
-
         return damage.Count == 0 ? ExitCode.Success : throw BackupVerifier.Corrupt(folder, damage);
     }
 

@@ -32,26 +32,39 @@ internal static class ArchiveReports
         return list;
     }
 
-    public static ReportList History() => new(
+    public static ReportList History(StepChain[] spans) => new(
         "changes",
         [
             new("time", "unix_ms", IsWhole: true), new("change", "change"), new("value", "value"),
             new("expires", "expires_unix_ms"), new("sequence", "sequence", IsNumber: true),
             new("to undo it, --at", "before_unix_ms", IsWhole: true),
+            new("timeline", "timeline", IsNumber: true, IsDetail: spans.Length == 1),
+            new("cluster", "cluster_id", IsDetail: spans.DistinctBy(static span => span.ClusterId).Count() == 1),
         ]);
 
-    public static Cell[] RowOf(KeyState state) =>
+    public static Cell[] RowOf(StepChain span, KeyState state) =>
     [
         Moment(state.Time), Cell.Of(state.Old is { } old ? ChangeOf(old, state.Row) : "start"), ValueOf(state.Row),
-        Moment(state.Row.Expires), state.Row.Sequence is { } next ? Cell.Id((ulong)next) : Cell.None,
-        Moment(state.Before),
+        Moment(state.Row.Expires), SequenceOf(state.Row), Moment(state.Before), Cell.Id(span.Timeline.Number),
+        Cell.Of(new ClusterId(span.ClusterId).ToString()),
     ];
 
     public static ReportList Differences() =>
         new("differences", [new("change", "change"), new("key", "key"), new("old", "old"), new("new", "new")]);
 
-    public static Cell[] RowOf(RowPair pair) =>
-        [Cell.Of(ChangeOf(pair.Old, pair.New)), Cell.Data(pair.Key), ValueOf(pair.Old), ValueOf(pair.New)];
+    public static Cell[] RowOf(RowPair pair)
+    {
+        string change = ChangeOf(pair.Old, pair.New);
+        Func<KvViewRow, Cell> cellOf = change switch
+        {
+            "sequence" => SequenceOf,
+            "ttl" => static row => Moment(row.Expires),
+            _ => ValueOf,
+        };
+        return [Cell.Of(change), Cell.Data(pair.Key), cellOf(pair.Old), cellOf(pair.New)];
+    }
+
+    private static Cell SequenceOf(KvViewRow row) => row.Sequence is { } next ? Cell.Id((ulong)next) : Cell.None;
 
     private static string ChangeOf(KvViewRow old, KvViewRow row) => (old.Value, row.Value) switch
     {

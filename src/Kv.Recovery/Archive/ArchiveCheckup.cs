@@ -12,6 +12,12 @@ internal static class ArchiveCheckup
         ArchiveDirectory directory, StepArchive archive, CancellationToken cancellationToken)
     {
         List<DamagedBackupException> damage = [.. archive.Faults];
+        if (damage.Count == 0 && archive.Chains.LastOrDefault() is not { Bases.Count: > 0 })
+        {
+            damage.Add(new DamagedBackupException(
+                directory.Folder, "no restore point leads to the newest steps; a running service takes one"));
+        }
+
         foreach (StepFile file in archive.Chains.SelectMany(static chain => chain.Files))
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -131,6 +131,16 @@ internal sealed class ArchiveDirectory(IFileSystem files, IFileSystem reading, s
     public void Confirm(TimelineId timeline, long step, DateTimeOffset time) => ChangeHead(
         timeline, head => head.Last > step ? head : head with { Last = step, CurrentAt = time }, isDurable: false);
 
+    /// <summary>Gives a copy without heads its own, so that a later loss of a file is noticed.</summary>
+    public void WriteHeads()
+    {
+        using var archive = StepArchive.Open(this, backups: []);
+        foreach (StepChain chain in archive.Chains)
+        {
+            Confirm(chain.Timeline, chain.Last.Number, chain.Last.Time);
+        }
+    }
+
     public void End(TimelineId timeline) =>
         ChangeHead(timeline, static head => head with { HasEnded = true }, isDurable: true);
 

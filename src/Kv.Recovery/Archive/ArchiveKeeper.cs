@@ -22,6 +22,7 @@ internal sealed class ArchiveKeeper(
     /// <summary>The files that a merge has found to be corrupt.</summary>
     private readonly HashSet<string> _corrupt = new(StringComparer.Ordinal);
 
+    private bool _hasLackedSpace;
     private long _bytes;
     private long _reserveBytes = SpareBytes;
 
@@ -94,6 +95,12 @@ internal sealed class ArchiveKeeper(
                 wanted -= bytes;
                 OnAdded(-bytes);
                 removed.Add(name);
+            }
+
+            if (removed.Count > 0 && !_hasLackedSpace)
+            {
+                _hasLackedSpace = true;
+                options.Log("removing the oldest steps before their time: --size-max is reached, or the disk is full");
             }
 
             foreach (IGrouping<TimelineId, StepName> ofTimeline in removed.GroupBy(static name => name.Timeline))

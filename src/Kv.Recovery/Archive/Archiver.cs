@@ -35,8 +35,9 @@ internal sealed class Archiver(
     private ArchiveTip? _tip;
 
     private TimeSpan _uptime;
-    private long _uptimeAt = options.Clock.GetTimestamp();
+    private long _uptimeAt;
     private long? _confirmedAt;
+    private bool _hasBeenDown;
     private volatile bool _isStepWanted;
     private volatile ArchiveProgress? _progress;
     private volatile string? _problem;
@@ -88,17 +89,17 @@ internal sealed class Archiver(
     private async Task BeginAsync(CancellationToken cancellationToken)
     {
         (ArchiveTip? tip, TimeSpan uptime) = ArchiveTip.Find(directory, options.Log);
-        if (uptime > _uptime)
-        {
-            (_uptime, _uptimeAt) = (uptime, options.Clock.GetTimestamp());
-        }
-
+        _uptime = uptime > _uptime ? uptime : _uptime;
+        _hasBeenDown = true;
         if (!_source.IsTracking || (tip?.Timeline, tip?.Stamp) != (_tip?.Timeline, _tip?.Stamp))
         {
             await TrackAsync(tip);
         }
 
         await _source.Tracker.SyncAsync(cancellationToken);
+
+        // An outage does not age the steps, which may be needed most after it.
+        _uptimeAt = options.Clock.GetTimestamp();
     }
 
     private async Task TrackAsync(ArchiveTip? from)
@@ -111,7 +112,7 @@ internal sealed class Archiver(
 
     private async Task TurnAsync(CancellationToken cancellationToken)
     {
-        if (_tip is null || _isStepWanted || _source.HasChanges)
+        if (_tip is null || _hasBeenDown || _isStepWanted || _source.HasChanges)
         {
             await options.PauseAsync(_source.Pace.TimeLeft, cancellationToken);
             if (await TryStepAsync(cancellationToken) is { } reason)
@@ -195,6 +196,7 @@ internal sealed class Archiver(
         keeper.OnAdded(file.Bytes);
         _source.OnCommitted();
         _isStepWanted &= !wasWanted;
+        _hasBeenDown = false;
         OnCurrent(new ArchiveTip(timeline, number, cursor, view.Stamp), step.Time);
         return null;
     }
@@ -209,7 +211,10 @@ internal sealed class Archiver(
         long unixMs = view.Time.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
         return new ArchivedStep(
             number, DateTimeOffset.FromUnixTimeMilliseconds(unixMs),
-            ViewReader.TimeOf(view.Reader.Parts.Max(static part => part.RegionTime)), _uptime);
+            ViewReader.TimeOf(view.Reader.Parts.Max(static part => part.RegionTime)), _uptime)
+        {
+            FollowsDowntime = _hasBeenDown,
+        };
     }
 
     private void OnCurrent(ArchiveTip tip, DateTimeOffset time)

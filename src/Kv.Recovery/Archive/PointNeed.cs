@@ -26,14 +26,16 @@ internal static class PointNeeds
             return PointNeed.None;
         }
 
-        if (backups.Any(entry => entry.IsUsablePoint && entry.Manifest!.ClusterId == chain.ClusterId
-            && entry.Manifest.RegionTime > chain.Last.RegionTime))
+        DateTimeOffset now = options.Clock.GetUtcNow();
+        if (backups.Where(static entry => entry.IsUsablePoint).Select(static entry => entry.Manifest!).Any(point =>
+            point.ClusterId == chain.ClusterId && point.RegionTime > chain.Last.RegionTime
+            && point.Time > chain.Last.Time && point.Time <= now))
         {
             return PointNeed.Step;
         }
 
         return chain.Bases is not [.., var newest]
-            || (options.Clock.GetUtcNow() - newest.Manifest.Time).Duration() >= options.PointInterval
+            || (now - newest.Manifest.Time).Duration() >= options.PointInterval
             || chain.FilesOf(newest.First + 1, long.MaxValue).Sum(static file => file.Bytes) > options.StepBytesMax
                 ? PointNeed.Point
                 : PointNeed.None;

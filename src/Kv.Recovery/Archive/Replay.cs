@@ -30,14 +30,14 @@ internal sealed class Replay
     }
 
     /// <summary>The row without its value, if that had expired. Its delete follows in a later step.</summary>
-    public static KvViewRow AsOf(KvViewRow row, DateTimeOffset regionTime) =>
-        row.Expires <= regionTime ? new KvViewRow { Key = row.Key, Sequence = row.Sequence } : row;
+    public static KvViewRow AsOf(KvViewRow row, DateTimeOffset time) =>
+        row.Expires <= time ? new KvViewRow { Key = row.Key, Sequence = row.Sequence } : row;
 
     /// <param name="pointRows">In key order.</param>
     /// <param name="range">The keys whose steps are read.</param>
     public IAsyncEnumerable<KvViewRow> ApplyAsync(IAsyncEnumerable<KvViewRow> pointRows, KvRange range) => RowDiff
         .OverlayAsync(pointRows.Where(row => ClearedAt(row) == 0), ReadNewest(range).ToAsyncEnumerable())
-        .Select(row => AsOf(row, _last.RegionTime))
+        .Select(row => AsOf(row, _last.ExpiryTime))
         .Where(static row => !RowDiff.IsEmpty(row));
 
     private bool Includes(long step) => step >= _first && step <= _last.Number;

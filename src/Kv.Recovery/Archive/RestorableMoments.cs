@@ -41,12 +41,9 @@ internal sealed class RestorableMoments : IDisposable
         ];
         ArchiveMoment? chosen = later.LastOrDefault(static moment => moment.Base is not null);
         FinishedBackup backup = chosen?.Open(Files) ?? FinishedBackup.Open(Files, point.Name);
-        DamagedBackupException? fault = later.LastOrDefault() switch
-        {
-            { Base: null } cutOff => cutOff.Chain.FaultBefore,
-            { } last when last.Step == last.Chain.Last && at > last.Step.Time => last.Chain.FaultAfter,
-            _ => null,
-        };
+        DamagedBackupException? fault = (later is [.., { Base: null } cutOff] ? cutOff.Chain.FaultBefore : null)
+            ?? Archive.Chains.LastOrDefault(chain => chain.ClusterId == point.ClusterId && chain.FaultAfter is not null
+                && chain.Last.Time < at && backup.Manifest.Date < EndOfGapAfter(chain))?.FaultAfter;
         string before =
             chosen is null ? $"{backup.Folder}, which a restore takes without --at" : backup.Manifest.PointText;
         return fault is null ? backup : throw RecoveryException.Corrupt(
@@ -84,11 +81,30 @@ internal sealed class RestorableMoments : IDisposable
         static span => span.Steps.Where(step => step.Number >= span.Bases[0].First),
         static (span, step) => new ArchiveMoment(span, step));
 
-    /// <summary>Region time may stand still, so a point's place among the steps counts where it has one.</summary>
-    private static bool IsAfter(ArchiveMoment moment, PointCandidate point) =>
-        moment.Chain.Bases.FirstOrDefault(one => one.Folder == point.Name) is { } place
-            ? moment.Step.Number >= place.First
-            : moment.Step.RegionTime > point.Order;
+    /// <summary>Region time may stand still or go back, so a point's place counts where it has one.</summary>
+    private bool IsAfter(ArchiveMoment moment, PointCandidate point)
+    {
+        foreach (StepChain span in Archive.Spans)
+        {
+            if (span.Bases.FirstOrDefault(one => one.Folder == point.Name) is { } place)
+            {
+                return moment.Chain.Timeline == span.Timeline
+                    ? moment.Step.Number >= place.First
+                    : moment.Chain.Timeline.Value > span.Timeline.Value;
+            }
+        }
+
+        return moment.Step.RegionTime > point.Order;
+    }
+
+    /// <summary>The steps that are lost after a chain are all of an earlier time than this.</summary>
+    private DateTimeOffset EndOfGapAfter(StepChain chain)
+    {
+        Timeline timeline = Archive.Timelines.Single(one => one.Id == chain.Timeline);
+        DateTimeOffset? next =
+            timeline.Chains.FirstOrDefault(one => one.Last.Number > chain.Last.Number)?.Steps[0].Time;
+        return next ?? new[] { timeline.Head?.CurrentAt ?? default, chain.Last.Time }.Max().AddMilliseconds(1);
+    }
 
     private ArchiveMoment? FindLast(StepChain chain, DateTimeOffset at, bool takesFuture) =>
         chain.Steps.LastOrDefault(step => step.Time <= at && (takesFuture || !FutureDates.IsFuture(step.Time, _now)))

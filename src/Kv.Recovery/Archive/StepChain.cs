@@ -72,8 +72,10 @@ internal sealed class StepChain(IReadOnlyList<StepFile> files)
             next = this[next.Number + 1]!;
         }
 
+        // During downtime, the cluster may have had a history that a cold copy has replaced.
         ArchivedStep before = this[next.Number - 1] ?? next;
-        if (Includes(RevisionsOf(next.Number), revisions) && Includes(revisions, RevisionsOf(before.Number)))
+        if (!next.FollowsDowntime && Includes(RevisionsOf(next.Number), revisions)
+            && Includes(revisions, RevisionsOf(before.Number)))
         {
             _bases.Insert(_bases.FindLastIndex(one => one.First <= next.Number) + 1, new(folder, point, next.Number));
         }

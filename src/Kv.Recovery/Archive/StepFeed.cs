@@ -37,7 +37,7 @@ internal sealed class StepFeed(
     {
         FinishedBackup state = moment.Open(directory.Reading);
         await consumer.ClearAsync(_keys, isReset: true);
-        await foreach (KvViewRow row in state.ReadRangeAsync(range).Where(static row => row.Value is not null))
+        await foreach (KvViewRow row in state.ReadRangeAsync(range))
         {
             cancellationToken.ThrowIfCancellationRequested();
             await consumer.WriteAsync(row);
@@ -50,23 +50,36 @@ internal sealed class StepFeed(
     /// Passes on the steps that follow the cursor. False = the feed has to begin again, and the newest timeline has no
     /// restore point yet.
     /// </summary>
-    /// <exception cref="DamagedBackupException">The next step is missing or corrupt.</exception>
+    /// <exception cref="DamagedBackupException">A step is missing or corrupt, and no restore point follows.</exception>
     public async Task<bool> CatchUpAsync(CancellationToken cancellationToken)
     {
-        if (Cursor is { } cursor && await TryContinueAsync(cursor, cancellationToken)
-            && directory.ListTimelines() is [.., var newest] && newest == cursor.Timeline)
+        try
         {
-            return true;
+            if (Cursor is { } cursor && await TryContinueAsync(cursor, cancellationToken)
+                && directory.ListTimelines() is [.., var timeline] && timeline == cursor.Timeline)
+            {
+                return true;
+            }
+        }
+        catch (DamagedBackupException)
+        {
+            // The reset meets it again, unless a later restore point leads past it.
         }
 
         using var archive = StepArchive.Open(directory, readBackups());
-        if (archive.Timelines is not [.., { Chains: [.., { Bases.Count: > 0 } span] }])
+        StepChain? newest = archive.Timelines is [.., { Chains: [.., var chain] }] ? chain : null;
+        if (newest is not { Bases.Count: > 0 })
         {
-            return false;
+            return newest?.FaultBefore is { } before ? throw before : false;
         }
 
-        await ResetAsync(new ArchiveMoment(span, span.Last), cancellationToken);
-        return true;
+        var moment = new ArchiveMoment(newest, newest.Last);
+        if (Cursor != moment.Cursor)
+        {
+            await ResetAsync(moment, cancellationToken);
+        }
+
+        return newest.FaultAfter is { } after ? throw after : true;
     }
 
     /// <summary>False = the archive does not have the cursor's step any more.</summary>
@@ -104,7 +117,7 @@ internal sealed class StepFeed(
 
         foreach (StepRow row in rows)
         {
-            await consumer.WriteAsync(Replay.AsOf(row.Row, moment.Step.RegionTime));
+            await consumer.WriteAsync(Replay.AsOf(row.Row, moment.Step.ExpiryTime));
         }
 
         await EndStepAsync(moment);

@@ -109,6 +109,7 @@ internal static class StepFormat
             writer.WriteVarUInt64(
                 (ulong)((step.RegionTime - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond));
             writer.WriteVarUInt64((ulong)step.Uptime.TotalMilliseconds);
+            writer.WriteVarUInt64(step.FollowsDowntime ? 1UL : 0);
         }
 
         foreach (ClearedRange cleared in summary.Clears)
@@ -139,7 +140,10 @@ internal static class StepFormat
                 number,
                 DateTimeOffset.FromUnixTimeMilliseconds(ReadNumber(ref reader, UnixMsMax)),
                 Client.Core.ViewReader.TimeOf(reader.ReadVarUInt64()),
-                TimeSpan.FromMilliseconds(ReadNumber(ref reader, UnixMsMax))));
+                TimeSpan.FromMilliseconds(ReadNumber(ref reader, UnixMsMax)))
+            {
+                FollowsDowntime = ReadNumber(ref reader, max: 1) == 1,
+            });
         }
 
         List<ClearedRange> clears = [];

@@ -7,8 +7,15 @@ namespace Kv.Recovery.Archive;
 /// <param name="Number">Counted from 1 in its timeline.</param>
 /// <param name="Time">By the service's clock, in whole milliseconds. The step has no write that was made later.</param>
 /// <param name="RegionTime">The latest time of the view's regions.</param>
-/// <param name="Uptime">How long the service had run in this directory, by a clock that never jumps.</param>
-internal sealed record ArchivedStep(long Number, DateTimeOffset Time, DateTimeOffset RegionTime, TimeSpan Uptime);
+/// <param name="Uptime">How long the service had archived in this directory, by a clock that never jumps.</param>
+internal sealed record ArchivedStep(long Number, DateTimeOffset Time, DateTimeOffset RegionTime, TimeSpan Uptime)
+{
+    /// <summary>The service has not watched the cluster all the time since the step before.</summary>
+    public bool FollowsDowntime { get; init; }
+
+    /// <summary>Keys that expire until then are gone. One region's time may be far ahead of the others'.</summary>
+    public DateTimeOffset ExpiryTime => Time < RegionTime ? Time : RegionTime;
+}
 
 /// <summary>A range whose keys are absent after a step, unless that step has their rows.</summary>
 internal readonly record struct ClearedRange(long Step, KeyInterval Keys);

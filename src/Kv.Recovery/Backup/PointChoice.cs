@@ -39,7 +39,10 @@ internal sealed class PointChoice(
         PointCandidate[] own = await ChooseClusterAsync(points, clusterId);
         PointCandidate chosen = NewestOf(own.Where(point => point.Time <= time)) ?? throw RecoveryException.Failure(
             $"{place} holds no restore point up to {time.ToUniversalTime():u} of cluster "
-                + $"{new ClusterId(own[0].ClusterId)}; the oldest is of {TimeText.Format(own[0].Time)}");
+                + $"{new ClusterId(own[0].ClusterId)}; the oldest is of {TimeText.Format(own[0].Time)}"
+                + (points.FirstOrDefault(point => point.Time <= time) is { } other
+                    ? $"; --cluster {new ClusterId(other.ClusterId)} has one"
+                    : ""));
         if (FutureDates.Describe([.. own.Select(static point => (point.Name, point.Time))], now) is { } future)
         {
             warn($"{future}; such a point is chosen only if there is no other");

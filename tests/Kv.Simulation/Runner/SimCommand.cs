@@ -19,6 +19,7 @@ public static class SimCommand
           --sick          every world ends with a sick store or line (default: some do)
           --outage        every world ends with a region without a quorum (default: some do)
           --standby       every world has a standby (default: none has)
+          --archive       every world has an archive
           --switchover    every world switches over to a standby while its clients write
           --operators     runs operators' histories instead: joins, wipes, copies, recoveries and restarts
           --twice         runs every seed twice and compares the trace hashes
@@ -82,6 +83,7 @@ public static class SimCommand
                 "--sick" => settings with { Sick = true },
                 "--outage" => settings with { Outage = true },
                 "--switchover" => settings with { Switchover = true },
+                "--archive" => settings with { Archive = true },
                 "--standby" => settings with { Standby = true },
                 "--operators" => settings with { Operators = true },
                 "--twice" => settings with { Twice = true },
@@ -137,6 +139,8 @@ public sealed record RunSettings
 
     public bool Standby { get; init; }
 
+    public bool Archive { get; init; }
+
     public bool Operators { get; init; }
 
     public bool Twice { get; init; }
@@ -158,6 +162,7 @@ public sealed record RunSettings
         var world = SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10));
         world = Sick ? world.WithSickness() : world;
         world = Outage ? world.WithOutage() : world;
+        world = Archive ? world.WithArchive() : world;
         world = Standby ? world.WithStandby() : world;
         world = Switchover ? world.WithSwitchover() : world;
         world = Parallel ? world.WithParallelCommits() : world;

@@ -33,8 +33,8 @@ public static partial class PlantRule
             {
                 yield return list.At(
                     i + 1, Name,
-                    "a line is 'symbol | sim, standby, switchover, parallel, outage, operators, raft or a test class "
-                        + "| what is wrong'");
+                    "a line is 'symbol | sim, standby, archive, switchover, parallel, outage, operators, raft or a "
+                        + "test class | what is wrong'");
             }
             else if (!patches.Contains($"{symbol}.patch"))
             {
@@ -78,7 +78,7 @@ public static partial class PlantRule
     }
 
     [GeneratedRegex(
-        @"^[A-Z][A-Z0-9_]* \| (sim|standby|switchover|parallel|outage|operators|raft|"
+        @"^[A-Z][A-Z0-9_]* \| (sim|standby|archive|switchover|parallel|outage|operators|raft|"
             + @"[A-Z]\w*\.\w+Tests|Kv\.[\w.]+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
     private static partial Regex Row();
 

@@ -1,5 +1,6 @@
 using Kv.Engine.Files;
 using Kv.Os;
+using Kv.Recovery.Archive;
 using Kv.Recovery.Text;
 
 namespace Kv.Recovery.Backup.Schedule;
@@ -51,6 +52,7 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
             && steps.UploadTime > point.Time)
         {
             await bucket.DownloadAsync(steps, directory.Folder, cancellationToken);
+            new ArchiveDirectory(new BackupFileSystem(), new ReadOnlyFileSystem(), directory.Folder).WriteHeads();
             output.Note(
                 $"the archived steps of snapshot {steps.ShortId} are downloaded too; 'kvctl backup list "
                     + $"{directory.Folder}' shows the moments that can be restored");
