@@ -31,7 +31,7 @@ internal static class ArchiveReadCommands
             using var directory = new MomentDirectory(context, context.Parsed.GetRequiredValue(folder));
             FinishedBackup moment = await ChooseAsync(context, directory, at, cluster);
             byte[] bytes = context.Parsed.GetRequiredValue(key);
-            KvViewRow? row = await RowsOf(moment, KvRange.Key(bytes)).FirstOrDefaultAsync(cancellationToken);
+            KvViewRow? row = await ReadAsync(moment, KvRange.Key(bytes)).FirstOrDefaultAsync(cancellationToken);
             if (row?.Value is not { } value)
             {
                 throw new CtlException(ExitCode.NotFound, $"there was no key {ByteText.Format(bytes)} at that moment");
@@ -61,7 +61,7 @@ internal static class ArchiveReadCommands
                 context,
                 range.Range(context.Parsed),
                 context.Parsed.GetValue(limit),
-                wanted => RowsOf(moment, KeysOf(wanted)).Where(static row => row.Value is not null)
+                wanted => ReadAsync(moment, KeysOf(wanted)).Where(static row => row.Value is not null)
                     .TakeWhile((_, index) =>
                     {
                         cancellationToken.ThrowIfCancellationRequested();
@@ -123,8 +123,8 @@ internal static class ArchiveReadCommands
             using var directory = new MomentDirectory(context, context.Parsed.GetRequiredValue(folder));
             KvRange keys = KeysOf(range.Range(context.Parsed));
             IAsyncEnumerable<RowPair> pairs = RowDiff.PairAsync(
-                RowsOf(await ChooseAsync(context, directory, from, cluster), keys),
-                RowsOf(await ChooseAsync(context, directory, until, cluster), keys));
+                ReadAsync(await ChooseAsync(context, directory, from, cluster), keys),
+                ReadAsync(await ChooseAsync(context, directory, until, cluster), keys));
             ReportList list = ArchiveReports.Differences();
             int rowsMax = context.Parsed.GetValue(limit);
             list.Rows.AddRange(await pairs.Where(Differs).Take(rowsMax + 1)
@@ -168,7 +168,7 @@ internal static class ArchiveReadCommands
         CommandContext context, MomentDirectory directory, Option<DateTimeOffset?> at, Option<ulong?> cluster) =>
         directory.ChooseAsync(context.Parsed.GetValue(at) ?? DateTimeOffset.MaxValue, context.Parsed.GetValue(cluster));
 
-    private static IAsyncEnumerable<KvViewRow> RowsOf(FinishedBackup moment, KvRange range)
+    private static IAsyncEnumerable<KvViewRow> ReadAsync(FinishedBackup moment, KvRange range)
     {
         DateTimeOffset time = new[] { moment.Manifest.Time, moment.Manifest.RegionTime }.Min();
         return moment.ReadRangeAsync(range).Select(row => Replay.AsOf(row, time));
