@@ -32,7 +32,7 @@ def report_loss(cluster: Cluster, rate: float) -> None:
     cluster.signal(signal.SIGKILL)
     killed = time.time()
     time.sleep(WARM_UP_SECONDS)
-    span = cluster.kvctl("backup", "list", FOLDER)["spans"][-1]
+    span = cluster.kvctl("backup", "list", FOLDER, "--spans")[-1]
     print(f"the archive ends {killed - span['until_unix_ms'] / 1000:.2f} s before the stores died")
     print(f"{span['steps']} steps take {span['file_bytes'] / 2**20:.0f} MiB")
 
@@ -48,7 +48,7 @@ def main() -> None:
         folder = archived.folder / FOLDER
         folder.mkdir()
         service = archived.start_service("archive", "run", str(folder))
-        while not archived.kvctl("backup", "list", FOLDER)["spans"]:
+        while not archived.kvctl("backup", "list", FOLDER, "--spans"):
             time.sleep(1)
 
         first, second, *_ = os.sched_getaffinity(0)

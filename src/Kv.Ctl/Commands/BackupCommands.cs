@@ -74,10 +74,14 @@ internal static class BackupCommands
     private static Command BuildList(CommandRunner runner)
     {
         Argument<string> folder = Folder("The directory whose subdirectories are the backups.");
+        var spans = new Option<bool>("--spans")
+        {
+            Description = "Lists only the spans of time that archived steps cover (default: a table has both).",
+        };
         var command = new Command(
             "list", "Lists the backups and the restorable spans of time in a directory, without a cluster.")
         {
-            folder,
+            folder, spans,
         };
         runner.Attach(command, (context, _) =>
         {
@@ -86,7 +90,12 @@ internal static class BackupCommands
             WarnOfFutureDates(context, entries);
             using var archive = StepArchive.Open(ArchiveDirectory.ForReading(parent), entries);
             MomentDirectory.WarnOfFaults(context, archive);
-            context.Print(BackupReports.List(entries).List(ArchiveReports.Spans(archive)));
+            bool hasOnlySpans = context.Parsed.GetValue(spans);
+            Report report = hasOnlySpans ? new Report() : BackupReports.List(entries);
+
+            // Programs read one list.
+            bool hasSpans = hasOnlySpans || context.Format == OutputFormat.Table;
+            context.Print(hasSpans ? report.List(ArchiveReports.Spans(archive)) : report);
             return Task.FromResult(ExitCode.Success);
         });
         return command;

@@ -9,7 +9,6 @@ namespace Kv.Ctl.Output;
 /// <summary>Reports on archived steps.</summary>
 internal static class ArchiveReports
 {
-    /// <summary>Not in plain output, whose rows are the backups.</summary>
     public static ReportList Spans(StepArchive archive)
     {
         Column[] columns =
@@ -18,10 +17,7 @@ internal static class ArchiveReports
             new("timeline", "timeline", IsNumber: true), new("steps", "steps", IsNumber: true),
             new("on disk", "file_bytes", IsNumber: true), new("cluster", "cluster_id"),
         ];
-        var list = new ReportList("spans", [.. columns.Select(static column => column with { IsPlain = false })])
-        {
-            IsHiddenWhenEmpty = true,
-        };
+        var list = new ReportList("spans", columns) { IsHiddenWhenEmpty = true };
         list.Rows.AddRange(archive.Spans.Select(static span => (Cell[])
         [
             Moment(span.Bases[0].Manifest.Date), Moment(span.CurrentAt), Cell.Id(span.Timeline.Number),

@@ -103,7 +103,7 @@ public sealed class ArchiveTests
         var random = new DeterministicRandom(TestVariables.Seed());
         await using BackupLab target = await BackupLab.StartAsync();
         List<DateTimeOffset> begun = await ArchiveUnderFaultsAsync(target["b"], target["last"], random);
-        JsonElement span = (await target.JsonAsync("backup", "list", target["b"])).GetProperty("spans")
+        JsonElement span = (await target.JsonAsync("backup", "list", target["b"], "--spans"))
             .EnumerateArray().Single();
         long from = span.GetProperty("from_unix_ms").GetInt64();
         long until = span.GetProperty("until_unix_ms").GetInt64();

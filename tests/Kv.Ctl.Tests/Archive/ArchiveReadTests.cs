@@ -142,6 +142,20 @@ public sealed class ArchiveReadTests : IDisposable
     }
 
     [Fact]
+    public async Task ListInJson_IsAnArrayOfBackups_OrOfSpans()
+    {
+        string last = _archive.Step("a=1");
+
+        CtlResult backups = await new CtlRun().RunAsync("backup", "list", _archive.Folder, "-o", "json");
+        CtlResult spans = await new CtlRun().RunAsync("backup", "list", _archive.Folder, "--spans", "-o", "json");
+
+        Assert.Equal("full", JsonElement.Parse(backups.Output)[0].GetProperty("kind").GetString());
+        Assert.Equal(
+            TimeText.Parse(last).ToUnixTimeMilliseconds(),
+            JsonElement.Parse(spans.Output)[0].GetProperty("until_unix_ms").GetInt64());
+    }
+
+    [Fact]
     public async Task StepsWithoutARestorePoint_AreNotWhole()
     {
         Directory.Delete(Directory.GetDirectories(_archive.Folder, "kv-*").Single(), recursive: true);
