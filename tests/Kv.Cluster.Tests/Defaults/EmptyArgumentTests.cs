@@ -157,6 +157,7 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
     [
         // They only read.
         "kvctl scan", "kvctl watch", "kvctl access explain", "kvctl access export",
+        "kvctl archive scan", "kvctl archive diff", "kvctl archive feed",
 
         // They change no key and no right.
         "kvctl region scatter", "kvctl standby apply",
