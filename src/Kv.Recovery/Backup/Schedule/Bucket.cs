@@ -85,9 +85,8 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
             cancellationToken);
         if (earlier.Length >= StepSnapshotsMax)
         {
-            // One with a tag of the operator's stays.
             await ForgetAsync(
-                earlier.Where(static one => one.Tags.Count == 3).Select(static one => one.ToStoredPoint()),
+                earlier.Where(static one => one.HasOnlyTagsOfSteps).Select(static one => one.ToStoredPoint()),
                 cancellationToken);
         }
     }

@@ -31,6 +31,9 @@ internal sealed record BucketSnapshot(
     /// <summary>Whether it holds a restore point of a known cluster.</summary>
     public bool HasPoint => ClusterId != 0 && Folders.All(static name => PointName.TimeOf(name) is not null);
 
+    /// <summary>Of a snapshot of steps: the service gives three tags, and one with a further tag stays.</summary>
+    public bool HasOnlyTagsOfSteps => Tags.Count == 3;
+
     /// <summary>The output of <c>restic snapshots --json</c>.</summary>
     public static IReadOnlyList<BucketSnapshot> ParseAll(string json)
     {

@@ -43,7 +43,9 @@ internal sealed class Pruning(
             await bucket.ForgetAsync(Retention.Removed(remote), cancellationToken);
             BucketSnapshot[] steps =
                 removedCluster is { } id ? await bucket.ReadStepsAsync(id, cancellationToken) : [];
-            await bucket.ForgetAsync(steps.Select(static one => one.ToStoredPoint()), cancellationToken);
+            await bucket.ForgetAsync(
+                steps.Where(static one => one.HasOnlyTagsOfSteps).Select(static one => one.ToStoredPoint()),
+                cancellationToken);
             await bucket.PruneAsync(cancellationToken);
         }
 
