@@ -35,7 +35,9 @@ public readonly record struct KeyInterval(ByteString Start, ByteString End)
     {
         if (change.Kind != ChangeKind.RangeDeleted)
         {
-            return !Contains(change.Key) ? null : keysOnly ? new Change(change) { Value = ByteString.Empty } : change;
+            return !Contains(change.Key) ? null
+                : keysOnly && !change.Value.IsEmpty ? new Change(change) { Value = ByteString.Empty }
+                : change;
         }
 
         KeyInterval part = And(new KeyInterval(change.Key, change.EndKey));

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
@@ -8,17 +7,20 @@ namespace Kv.Store.Watching;
 /// States that these are all changes of the keys with a revision above <see cref="From"/>, up to <see cref="To"/>. That
 /// stays true whatever becomes of the region, so regions share blocks through splits and merges (Change law).
 /// </summary>
-internal sealed class ChangeBlock(KeyInterval keys, ulong from, ulong to, Change[] changes)
+internal sealed class ChangeBlock(KeyInterval keys, ulong from, ulong to, PackedChanges changes)
 {
     /// <summary>Of the objects around the bytes.</summary>
     private const int OverheadBytes = 192;
 
-    /// <summary>Larger changes would cost more to copy than their objects cost to collect.</summary>
-    private const int PackedChangeBytesMax = 2_048;
+    /// <summary>Of the fields around the bytes, in a response.</summary>
+    private const int FieldBytes = 32;
 
-    private Change[]? _changes = changes;
-    private byte[]? _packed;
-    private bool _wasUnpacked;
+    /// <summary>One watcher causes two reads: one to wake its poll, and one to fill it.</summary>
+    private const int PackedReadsMax = 2;
+
+    private PackedChanges? _packed = changes;
+    private Change[]? _unpacked;
+    private int _readCount;
 
     public KeyInterval Keys => keys;
 
@@ -26,43 +28,26 @@ internal sealed class ChangeBlock(KeyInterval keys, ulong from, ulong to, Change
 
     public ulong To => to;
 
-    public bool IsEvicted => _changes is null && _packed is null;
+    public bool IsEvicted => _unpacked is null && _packed is null;
 
-    public long Bytes { get; } = keys.Start.Length + keys.End.Length + ((1L + changes.Length) * OverheadBytes)
-        + changes.Sum(BytesOf);
+    public long Bytes { get; } = keys.Start.Length + keys.End.Length + OverheadBytes + changes.DataBytes
+        + ((long)changes.Count * (OverheadBytes + FieldBytes));
 
     /// <summary>At most what the change takes in a response.</summary>
-    public static long BytesOf(Change change) => change.Key.Length + change.EndKey.Length + change.Value.Length + 32;
+    public static long BytesOf(Change change) =>
+        change.Key.Length + change.EndKey.Length + change.Value.Length + FieldBytes;
 
-    /// <summary>In the order of apply; null = evicted. From its second reader on, a block stays unpacked.</summary>
-    public Change[]? Read()
+    /// <summary>In the order of apply; null = evicted. A block that has several watchers stays unpacked.</summary>
+    /// <param name="keysOnly">The changes may lack their values.</param>
+    public Change[]? Read(bool keysOnly)
     {
-        if (_packed is null)
+        if (_packed is not null && ++_readCount > PackedReadsMax)
         {
-            return _changes;
+            (_unpacked, _packed) = (_packed.Unpack(keysOnly: false), null);
         }
 
-        Change[] unpacked = [.. ChangesResponse.Parser.ParseFrom(_packed).Changes];
-        if (_wasUnpacked)
-        {
-            (_changes, _packed) = (unpacked, null);
-        }
-
-        _wasUnpacked = true;
-        return unpacked;
+        return _unpacked ?? _packed?.Unpack(keysOnly);
     }
 
-    /// <summary>
-    /// Keeps the changes as one array. Most blocks are read once or never, and the garbage collector would trace and
-    /// move five objects for each of their changes.
-    /// </summary>
-    public void Pack()
-    {
-        if (_changes is { Length: > 0 } all && Bytes / all.Length <= PackedChangeBytesMax)
-        {
-            (_changes, _packed) = (null, new ChangesResponse { Changes = { all } }.ToByteArray());
-        }
-    }
-
-    public void Evict() => (_changes, _packed) = (null, null);
+    public void Evict() => (_unpacked, _packed) = (null, null);
 }

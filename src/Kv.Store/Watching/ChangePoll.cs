@@ -79,7 +79,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
     {
         (KeyInterval Keys, ulong Revision)[] spans =
             [.. Cursor.Within(Keys.And(block.Keys)).Where(one => Continues(block, one.Revision))];
-        if (spans.Length == 0 || block.Read() is not { } changes)
+        if (spans.Length == 0 || block.Read(Asked.KeysOnly) is not { } changes)
         {
             return;
         }

@@ -1,6 +1,5 @@
 // Owns what apply does for watchers in one region: it records the effects on keys, leaves a note for each delete, and
 // moves the floor (Change law). Notes and floor depend on state and entry alone (Apply law).
-using Google.Protobuf;
 using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -11,14 +10,14 @@ namespace Kv.Store.Watching;
 
 internal sealed class ChangeRecorder(RegionApplier owner)
 {
-    private readonly List<Change> _changes = [];
+    private readonly PackedChanges.Builder _changes = new();
+
+    /// <summary>The deletes that lack their notes, with internal keys.</summary>
+    private readonly List<(byte[] Key, ulong Revision)> _unnoted = [];
 
     /// <summary>The revision before the first recorded entry of the batch; null = the region does not record.</summary>
     private ulong? _from;
     private bool _hasNews;
-
-    /// <summary>The deletes among so many changes have their notes.</summary>
-    private int _notedCount;
 
     private long _valueBytes;
 
@@ -56,7 +55,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         }
         else
         {
-            Add(ChangeKind.Put, key).Value = ByteString.CopyFrom(value);
+            Add(ChangeKind.Put, key, value);
         }
     }
 
@@ -65,7 +64,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
     {
         if (_from is not null && !_isIncomplete)
         {
-            Add(ChangeKind.Touched, key);
+            Add(ChangeKind.Touched, key, value: []);
         }
     }
 
@@ -81,7 +80,8 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         }
         else if (!TryRead(batch, ColumnFamily.Data, key.ToArray(), out byte[]? row) || row is not null)
         {
-            Add(ChangeKind.Delete, key);
+            Add(ChangeKind.Delete, key, value: []);
+            _unnoted.Add((key.ToArray(), owner.State.Revision));
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         Forget(owner.State.Revision);
         if (_from is not null)
         {
-            Add(ChangeKind.RangeDeleted, start).EndKey = ByteString.CopyFrom(KeySpace.EndToUser(end));
+            Add(ChangeKind.RangeDeleted, start, KeySpace.EndToUser(end));
         }
     }
 
@@ -101,24 +101,20 @@ internal sealed class ChangeRecorder(RegionApplier owner)
     /// <summary>Notes come last: the command's other effects write back the aux records that they have read.</summary>
     public void EndCommand(ApplyBatch batch)
     {
-        for (; _notedCount < _changes.Count; _notedCount++)
+        foreach ((byte[] key, ulong revision) in _unnoted)
         {
-            if (_changes[_notedCount] is not { Kind: ChangeKind.Delete } delete)
-            {
-                continue;
-            }
-
-            byte[] key = KeySpace.ToInternal(delete.Key.Span);
             if (TryRead(batch, ColumnFamily.Aux, key, out byte[]? beside))
             {
-                batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(delete.Revision, owner.Kept.Until))!);
+                batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(revision, owner.Kept.Until))!);
                 batch.HintExpiry(key, owner.Kept.Until, isLease: false);
             }
             else
             {
-                Forget(delete.Revision);
+                Forget(revision);
             }
         }
+
+        _unnoted.Clear();
     }
 
     /// <summary>After the batch was written. Null = there is no news, or an entry was applied by half.</summary>
@@ -129,7 +125,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         FeedUpdate? update = !_hasNews || owner.Handle.Damage is not null ? null : new FeedUpdate(owner)
         {
             Block = !_isIncomplete && _from < state.Revision
-                ? new ChangeBlock(KeyInterval.Of(region), _from.Value, state.Revision, [.. _changes])
+                ? new ChangeBlock(KeyInterval.Of(region), _from.Value, state.Revision, _changes.Build())
                 : null,
         };
         _hasNews = false;
@@ -141,17 +137,13 @@ internal sealed class ChangeRecorder(RegionApplier owner)
     {
         _changes.Clear();
         _from = null;
-        _notedCount = 0;
+        _unnoted.Clear();
         _valueBytes = 0;
         _isIncomplete = false;
     }
 
-    private Change Add(ChangeKind kind, ReadOnlySpan<byte> key)
-    {
-        _changes.Add(
-            new Change { Kind = kind, Key = ByteString.CopyFrom(key[1..]), Revision = owner.State.Revision });
-        return _changes[^1];
-    }
+    private void Add(ChangeKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        _changes.Add(kind, owner.State.Revision, KeySpace.ToUser(key), value);
 
     /// <summary>A region's only copy keeps serving around corrupt data; any other gives up (Damage law).</summary>
     private bool TryRead(ApplyBatch batch, ColumnFamily family, byte[] key, out byte[]? value)

@@ -29,11 +29,12 @@ internal sealed class FeedUpdate(RegionApplier applier) : WatchMail
         {
             // No key changes between the last revision of either side and the merged one.
             ulong merged = applier.State.Revision;
-            yield return new(applier) { Block = new(KeyInterval.Of(change.Before), revision, merged, []) };
+            PackedChanges none = PackedChanges.None;
+            yield return new(applier) { Block = new(KeyInterval.Of(change.Before), revision, merged, none) };
             yield return new(applier)
             {
                 Ancestor = absorbed,
-                Block = new(KeyInterval.Of(absorbed.Descriptor), absorbed.Applier!.State.Revision, merged, []),
+                Block = new(KeyInterval.Of(absorbed.Descriptor), absorbed.Applier!.State.Revision, merged, none),
             };
         }
         else if (applier.Kept.Exists || change is RecoveryChange)

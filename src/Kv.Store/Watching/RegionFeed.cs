@@ -33,18 +33,13 @@ internal sealed class RegionFeed
             Parked.Take(static _ => true, woken);
         }
 
-        Change[] changes = update.Block?.Read() ?? [];
+        Change[] changes = Parked.Count > 0 ? update.Block?.Read(keysOnly: true) ?? [] : [];
         for (int i = 0; i < changes.Length && Parked.Count > 0; i++)
         {
             Parked.Take(changes[i], woken);
         }
 
         Respond(woken, update.Block);
-        if (woken.Count == 0)
-        {
-            update.Block?.Pack();
-        }
-
         if (update.Ancestor?.Feed is { } ancestor)
         {
             _blocks = [.. _blocks.Union(ancestor._blocks).OrderBy(static block => block.To)];
