@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import os
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -23,6 +24,10 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--keys", type=int, default=100_000, help="keys that are loaded first, at least 1000")
     parser.add_argument("--value", type=int, default=256, help="bytes of a value")
     return parser.parse_args()
+
+
+def peak_mib(process: subprocess.Popen[bytes]) -> float:
+    return int(Path(f"/proc/{process.pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
 
 
 def report_loss(cluster: Cluster, rate: float) -> None:
@@ -59,8 +64,7 @@ def main() -> None:
                 run_load(cluster, f"put {CALLERS}", options.seconds / BLOCKS, tally)
         report("the cluster on one core", ["alone", "with the archive"], list(tallies.values()), True, False)
         report_loss(archived, tallies[alone].rate)
-        kibibytes = int(Path(f"/proc/{service.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
-        print(f"the service: at most {kibibytes / 1024:.0f} MiB resident")
+        print(f"the service: at most {peak_mib(service):.0f} MiB resident")
 
 
 if __name__ == "__main__":
