@@ -33,8 +33,21 @@ internal sealed class ArchiveFeedCommand
             feed._folder, feed._at, feed._cursor, feed._follow,
         };
         feed._range.AddTo(command);
-        runner.Attach(command, feed.RunAsync);
+        runner.Attach(command, feed.RunUntilStoppedAsync);
         return command;
+    }
+
+    private async Task<int> RunUntilStoppedAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RunAsync(context, cancellationToken);
+        }
+        catch (OperationCanceledException) when (context.Parsed.GetValue(_follow))
+        {
+            // A signal is the only end of a feed that follows. Its consumer applies no step without the last line.
+            return ExitCode.Success;
+        }
     }
 
     private async Task<int> RunAsync(CommandContext context, CancellationToken cancellationToken)
@@ -51,7 +64,7 @@ internal sealed class ArchiveFeedCommand
                 ? new RestorableMoments(directory, directory.ReadBackups(), TimeProvider.System.GetUtcNow())
                 : throw CtlException.Usage("--at and --cursor both say where the feed begins; give one of the two");
             ArchiveMoment first = moments.FindStep(at) ?? throw CtlException.Failure(
-                $"{folder} has no restorable step up to that time; 'kvctl backup list' shows the spans");
+                $"{folder} has no restorable step up to that time; see 'kvctl backup list {folder} --spans'");
             await feed.ResetAsync(first, cancellationToken);
         }
 

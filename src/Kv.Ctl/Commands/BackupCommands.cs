@@ -144,9 +144,11 @@ internal static class BackupCommands
     private static async Task<int> VerifyAsync(
         CommandContext context, string folder, bool records, CancellationToken cancellationToken)
     {
-        if (!records && Directory.Exists(ArchiveDirectory.ForReading(folder).Folder))
+        if (Directory.Exists(ArchiveDirectory.ForReading(folder).Folder))
         {
-            return await VerifyArchiveAsync(context, folder, cancellationToken);
+            return records
+                ? throw CtlException.Usage($"--record needs one backup, and {folder} is an archive; name a point in it")
+                : await VerifyArchiveAsync(context, folder, cancellationToken);
         }
 
         var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);

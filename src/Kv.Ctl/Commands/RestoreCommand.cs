@@ -67,15 +67,18 @@ internal static class RestoreCommand
         ulong? named = context.Parsed.GetValue(options.Cluster);
         if (options.IsPartial(context.Parsed.CommandResult))
         {
-            return await directory.ChooseAsync(at, named, named ?? await ReadIdAsync());
+            FinishedBackup part = await directory.ChooseAsync(at, named, named ?? await ReadIdAsync());
+            RequireRepeatable(part.Manifest, at);
+            return part;
         }
 
         // The cluster of a full restore is new: its own points are not the ones that are wanted.
         FinishedBackup chosen = await directory.ChooseAsync(at, named);
         await using IKvData target = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
-        if (await RestoreMark.FindAsync(target.Client, cancellationToken) is not { } mark || mark.At != at
-            || mark.Backup == chosen.Manifest.Id || directory.Moments.Find(mark.Backup) is not { } first
-            || first.Manifest.ClusterId != chosen.Manifest.ClusterId)
+        RestoreMark? mark = await RestoreMark.FindAsync(target.Client, cancellationToken);
+        bool hasMovedOn = mark is not null && mark.At == at && mark.Backup != chosen.Manifest.Id;
+        FinishedBackup? first = hasMovedOn ? directory.Moments.Find(mark!.Backup) : null;
+        if (first is null || first.Manifest.ClusterId != chosen.Manifest.ClusterId)
         {
             return chosen;
         }
@@ -88,6 +91,19 @@ internal static class RestoreCommand
         {
             await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
             return await ClusterDescription.ReadIdAsync(data, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// A restore into a live cluster records nothing, so only its time keeps its moment (Archive law).
+    /// </summary>
+    private static void RequireRepeatable(BackupManifest chosen, DateTimeOffset at)
+    {
+        if (chosen.ReplayedPoint is not null && at > chosen.Date && at > TimeProvider.System.GetUtcNow())
+        {
+            throw CtlException.Usage(
+                "the archive's newest step changes every second, and already has the writes that you may want to "
+                    + $"undo; give an earlier time, or --at {chosen.PointText} for that step");
         }
     }
 

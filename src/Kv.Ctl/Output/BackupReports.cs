@@ -1,6 +1,7 @@
 using Kv.Base;
 using Kv.Recovery.Backup;
 using Kv.Recovery.Backup.Partial;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Output;
 
@@ -110,8 +111,12 @@ internal static class BackupReports
         return report;
     }
 
+    /// <summary>Rounded up in every form, so that it selects this backup when it is given to --at.</summary>
     public static Cell TimeOf(BackupManifest manifest) =>
-        Cell.Time((ulong)manifest.Date.ToUnixTimeMilliseconds()) with { Table = manifest.PointText };
+        Cell.Time((ulong)TimeText.RoundUpToMs(manifest.Date).ToUnixTimeMilliseconds()) with
+        {
+            Table = manifest.PointText,
+        };
 
     private static Cell ClusterOf(BackupManifest manifest) =>
         manifest.ClusterId == 0 ? Cell.None : Cell.Of(new ClusterId(manifest.ClusterId).ToString());

@@ -35,6 +35,9 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
     private volatile Archiver? _archiver;
     private volatile bool _isUploading;
 
+    /// <summary>Null = no steps are archived at present.</summary>
+    private ArchiveProgress? Progress => _archiver is { Problem: null } archiver ? archiver.Progress : null;
+
     /// <summary>Runs until it is cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -122,35 +125,38 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
         return Task.CompletedTask;
     }
 
-    /// <summary>Returns after a point, or if the schedule allows none yet.</summary>
+    /// <summary>Returns if the schedule allows no point yet.</summary>
     private async Task KeepPointsAsync(CancellationToken cancellationToken)
     {
+        // Points go on without steps. They wait a while, since a point before the first step is no base.
+        TimeSpan patience = options.PointInterval < PointRetry ? options.PointInterval : PointRetry;
         while (true)
         {
-            Archiver archiver = await WaitForProgressAsync(cancellationToken);
-            TimelineId timeline = archiver.Progress!.Tip.Timeline;
-            PointNeed need = PointNeeds.Find(directory, directory.ReadBackups(), options);
-            if (need == PointNeed.Point && await TakePointAsync(archiver, cancellationToken) is { } reason)
+            ArchiveProgress? progress = await WaitForProgressAsync(patience, cancellationToken);
+            PointNeed need = progress is null
+                ? PointNeeds.FindWithoutSteps(directory.ReadBackups(), options)
+                : PointNeeds.Find(directory, directory.ReadBackups(), options);
+            if (need == PointNeed.Point && await TakePointAsync(cancellationToken) is { } reason)
             {
-                options.Log($"the steps need a restore point, but there is {reason}");
+                options.Log($"a restore point is due, but there is {reason}");
                 return;
             }
 
             if (need == PointNeed.Step)
             {
-                archiver.RequestStep();
+                _archiver?.RequestStep();
             }
 
             long began = options.Clock.GetTimestamp();
             while (options.Clock.GetElapsedTime(began) < options.ReviewInterval
-                && _archiver?.Progress?.Tip.Timeline == timeline)
+                && Progress?.Tip.Timeline == progress?.Tip.Timeline)
             {
                 await options.PauseAsync(StepOptions.IdleLook, cancellationToken);
             }
         }
     }
 
-    private async Task<string?> TakePointAsync(Archiver archiver, CancellationToken cancellationToken)
+    private async Task<string?> TakePointAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -159,13 +165,17 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
         finally
         {
             // The point may be good although its upload has failed.
-            archiver.RequestStep();
+            _archiver?.RequestStep();
         }
     }
 
     private async Task RecordAsync(CancellationToken cancellationToken)
     {
-        ArchiveProgress progress = (await WaitForProgressAsync(cancellationToken)).Progress!;
+        if (await WaitForProgressAsync(TimeSpan.MaxValue, cancellationToken) is not { } progress)
+        {
+            return;
+        }
+
         var request = new RecordArchiveRequest
         {
             ClusterId = progress.Tip.Cursor.ClusterId,
@@ -191,24 +201,29 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
         _isUploading = true;
         try
         {
-            await bucket.UploadStepsAsync(directory.Parent, clusterId, newest.Timeline.Archive, cancellationToken);
+            await bucket.UploadStepsAsync(
+                directory.Parent, clusterId, newest.Timeline.Archive, IsWhole, cancellationToken);
         }
         finally
         {
             _isUploading = false;
         }
+
+        bool IsWhole()
+        {
+            using var archive = StepArchive.Open(directory, backups: []);
+            return archive.Faults.Count == 0;
+        }
     }
 
-    private async Task<Archiver> WaitForProgressAsync(CancellationToken cancellationToken)
+    private async Task<ArchiveProgress?> WaitForProgressAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
-        while (true)
+        long began = options.Clock.GetTimestamp();
+        while (Progress is null && options.Clock.GetElapsedTime(began) < patience)
         {
-            if (_archiver is { Progress: not null, Problem: null } archiver)
-            {
-                return archiver;
-            }
-
             await options.PauseAsync(StepOptions.IdleLook, cancellationToken);
         }
+
+        return Progress;
     }
 }

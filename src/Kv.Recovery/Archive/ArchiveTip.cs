@@ -13,14 +13,12 @@ namespace Kv.Recovery.Archive;
 /// <param name="Stamp">Of its view.</param>
 internal sealed record ArchiveTip(TimelineId Timeline, long Number, KvCursor Cursor, ulong Stamp)
 {
-    /// <summary>Returns null if a new timeline has to begin, and the uptime that the archive has reached.</summary>
-    public static (ArchiveTip? Tip, TimeSpan Uptime) Find(ArchiveDirectory directory, Action<string> log)
+    /// <summary>Null = a new timeline has to begin.</summary>
+    public static ArchiveTip? Find(ArchiveDirectory directory, StepArchive archive, Action<string> log)
     {
-        using var archive = StepArchive.Open(directory, backups: []);
-        TimeSpan uptime = archive.Chains.Select(static chain => chain.Last.Uptime).DefaultIfEmpty().Max();
         if (archive.Timelines is not [.., { Head: not { HasEnded: true } } newest])
         {
-            return (null, uptime);
+            return null;
         }
 
         try
@@ -29,13 +27,13 @@ internal sealed record ArchiveTip(TimelineId Timeline, long Number, KvCursor Cur
                 ? whole
                 : throw (newest.Faults is [.., var fault] ? fault : new(directory.Folder, "it has no step"));
             var cursor = new KvCursor(chain.ClusterId, chain.RevisionsOf(chain.Last.Number));
-            return (new ArchiveTip(newest.Id, chain.Last.Number, cursor, chain.Files[^1].Summary.Stamp), uptime);
+            return new ArchiveTip(newest.Id, chain.Last.Number, cursor, chain.Files[^1].Summary.Stamp);
         }
         catch (DamagedBackupException fault)
         {
             directory.End(newest.Id);
             log($"timeline {newest.Id.Number} ends, since its last step cannot be read: {fault.Message}");
-            return (null, uptime);
+            return null;
         }
     }
 

@@ -1,13 +1,11 @@
 // Owns the steps from a cluster into its archive. Invariant: a step continues the last one only if the cluster's
 // history does, and otherwise it begins a new timeline (Archive law).
-using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Engine.Files;
-using Kv.Protocol;
-using Kv.Protocol.V1;
 using Kv.Recovery.Standby;
+using Kv.Recovery.Text;
 
 namespace Kv.Recovery.Archive;
 
@@ -26,13 +24,13 @@ internal sealed class Archiver(
     /// <summary>Bounds the memory of a step, which is about 4 GiB of rows with short keys.</summary>
     private const int IndexBytesMax = 8 << 20;
 
-    private static readonly ByteString[] Markers =
-        [ByteString.CopyFromUtf8(ReservedKeys.Restore), ByteString.CopyFromUtf8(StandbyKeys.Role)];
-
     private StepSource _source = new(cluster, options);
 
     /// <summary>Null = the next step begins a timeline.</summary>
     private ArchiveTip? _tip;
+
+    /// <summary>Of the newest step; null = there is none.</summary>
+    private ulong? _archivedClusterId;
 
     private TimeSpan _uptime;
     private long _uptimeAt;
@@ -88,8 +86,14 @@ internal sealed class Archiver(
     /// <summary>Also after each failure, since a step may have been added after all, or by another service.</summary>
     private async Task BeginAsync(CancellationToken cancellationToken)
     {
-        (ArchiveTip? tip, TimeSpan uptime) = ArchiveTip.Find(directory, options.Log);
-        _uptime = uptime > _uptime ? uptime : _uptime;
+        ArchiveTip? tip;
+        using (var archive = StepArchive.Open(directory, backups: []))
+        {
+            tip = ArchiveTip.Find(directory, archive, options.Log);
+            _uptime = archive.Chains.Select(static chain => chain.Last.Uptime).Append(_uptime).Max();
+            _archivedClusterId = archive.Chains.LastOrDefault()?.ClusterId;
+        }
+
         _hasBeenDown = true;
         if (!_source.IsTracking || (tip?.Timeline, tip?.Stamp) != (_tip?.Timeline, _tip?.Stamp))
         {
@@ -166,7 +170,7 @@ internal sealed class Archiver(
         keeper.RequireRoom(pendingBytes: 0);
         bool wasWanted = _isStepWanted;
         await using StepView view = await _source.OpenViewAsync(timeline.ReaderId, last?.Stamp ?? 0, cancellationToken);
-        await RequireWholeAsync(view.Reader, cancellationToken);
+        await ArchivableState.RequireAsync(view.Reader, _archivedClusterId, cancellationToken);
         if (last?.WhyNotContinuedBy(view.Reader) is { } reason)
         {
             return reason;
@@ -208,9 +212,8 @@ internal sealed class Archiver(
         _uptimeAt = now;
 
         // Rounded up, since the step must have no write that was made after its time.
-        long unixMs = view.Time.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
         return new ArchivedStep(
-            number, DateTimeOffset.FromUnixTimeMilliseconds(unixMs),
+            number, TimeText.RoundUpToMs(view.Time),
             ViewReader.TimeOf(view.Reader.Parts.Max(static part => part.RegionTime)), _uptime)
         {
             FollowsDowntime = _hasBeenDown,
@@ -227,6 +230,7 @@ internal sealed class Archiver(
         }
 
         _tip = tip;
+        _archivedClusterId = tip.Cursor.ClusterId;
         _confirmedAt = options.Clock.GetTimestamp();
         _progress = new ArchiveProgress(tip, time);
         _problem = null;
@@ -244,17 +248,6 @@ internal sealed class Archiver(
         }
 
         keeper.RequireRoom(file.Bytes);
-    }
-
-    /// <summary>A cluster that is being restored, and a standby, hold states that no application has made.</summary>
-    private static async Task RequireWholeAsync(ViewReader view, CancellationToken cancellationToken)
-    {
-        await foreach (ViewRow marker in view.ReadKeysAsync(Markers, sequences: false, cancellationToken))
-        {
-            throw RecoveryException.Failure(marker.Key == Markers[0]
-                ? "a full restore into the cluster is not finished"
-                : "the cluster is a standby; archive its primary");
-        }
     }
 
     private sealed class StepTooLargeException : Exception;

@@ -17,6 +17,11 @@ internal enum PointNeed
 
 internal static class PointNeeds
 {
+    public static PointNeed FindWithoutSteps(IReadOnlyList<CatalogEntry> backups, ArchiveOptions options) =>
+        backups.Any(entry => entry.IsUsablePoint && IsRecent(entry.Manifest!, options))
+            ? PointNeed.None
+            : PointNeed.Point;
+
     public static PointNeed Find(
         ArchiveDirectory directory, IReadOnlyList<CatalogEntry> backups, ArchiveOptions options)
     {
@@ -35,9 +40,12 @@ internal static class PointNeeds
         }
 
         return chain.Bases is not [.., var newest]
-            || (now - newest.Manifest.Time).Duration() >= options.PointInterval
+            || !IsRecent(newest.Manifest, options)
             || chain.FilesOf(newest.First + 1, long.MaxValue).Sum(static file => file.Bytes) > options.StepBytesMax
                 ? PointNeed.Point
                 : PointNeed.None;
     }
+
+    private static bool IsRecent(BackupManifest point, ArchiveOptions options) =>
+        (options.Clock.GetUtcNow() - point.Time).Duration() < options.PointInterval;
 }

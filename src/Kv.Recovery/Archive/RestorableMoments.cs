@@ -41,9 +41,9 @@ internal sealed class RestorableMoments : IDisposable
         ];
         ArchiveMoment? chosen = later.LastOrDefault(static moment => moment.Base is not null);
         FinishedBackup backup = chosen?.Open(Files) ?? FinishedBackup.Open(Files, point.Name);
-        DamagedBackupException? fault = (later is [.., { Base: null } cutOff] ? cutOff.Chain.FaultBefore : null)
-            ?? Archive.Chains.LastOrDefault(chain => chain.ClusterId == point.ClusterId && chain.FaultAfter is not null
-                && chain.Last.Time < at && backup.Manifest.Date < EndOfGapAfter(chain))?.FaultAfter;
+        DamagedBackupException? fault = later is [.., { Base: null, Chain.FaultBefore: { } cutOff }]
+            ? cutOff
+            : FindGapBetween(point.ClusterId, backup.Manifest.Date, at);
         string before =
             chosen is null ? $"{backup.Folder}, which a restore takes without --at" : backup.Manifest.PointText;
         return fault is null ? backup : throw RecoveryException.Corrupt(
@@ -96,6 +96,11 @@ internal sealed class RestorableMoments : IDisposable
 
         return moment.Step.RegionTime > point.Order;
     }
+
+    /// <summary>The fault of the newest lost steps whose times may lie between the two; null = none are lost.</summary>
+    private DamagedBackupException? FindGapBetween(ulong clusterId, DateTimeOffset from, DateTimeOffset until) =>
+        Archive.Chains.Where(chain => chain.ClusterId == clusterId && chain.FaultAfter is not null)
+            .LastOrDefault(chain => chain.Last.Time < until && from < EndOfGapAfter(chain))?.FaultAfter;
 
     /// <summary>The steps that are lost after a chain are all of an earlier time than this.</summary>
     private DateTimeOffset EndOfGapAfter(StepChain chain)

@@ -35,6 +35,9 @@ internal static partial class TimeText
     public static string Format(DateTimeOffset time) => time.AddTicks(TimeSpan.TicksPerSecond - 1).ToUniversalTime()
         .ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
+    public static DateTimeOffset RoundUpToMs(DateTimeOffset time) => DateTimeOffset.FromUnixTimeMilliseconds(
+        time.ToUnixTimeMilliseconds() + (time.UtcTicks % TimeSpan.TicksPerMillisecond > 0 ? 1 : 0));
+
     /// <summary>For a time in whole milliseconds, as one word that can be given to --at.</summary>
     public static string FormatExact(DateTimeOffset time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);

@@ -87,12 +87,32 @@ public sealed class ArchiveTests
         await BackupLab.LeaveMarkAsync(
             lab.Cluster, RestoreMark.New(first, 1UL << 40) with { At = DateTimeOffset.MaxValue });
 
+        KvctlResult partial = await lab.RunAsync("restore", lab["b"], "--at", "latest", "--missing");
         JsonElement restored = await lab.JsonAsync("restore", lab["b"], "--at", "latest");
 
+        Assert.Equal(2, partial.ExitCode);
+        Assert.Contains($"--at {TimeText.FormatExact(moments.Archive.Spans.Last().Last.Time)}", partial.Error);
         Assert.Equal("kept=1 price=12", await lab.ScanAsync(""));
         Assert.Equal(3, restored.GetProperty("keys").GetInt32());
         Assert.Equal(5, await lab.Client.GetSequenceAsync("order", Token));
         Assert.Equal("price\twrong\n", (await lab.RunAsync("archive", "scan", lab["b"])).Succeeded().Output);
+    }
+
+    [Fact]
+    public async Task ArchiveThatRecordsNoProgress_IsAFinding_UntilItIsRetired()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using var admin = new KvAdmin(lab.Cluster.Seeds, TimeSpan.FromMinutes(1));
+        var progress = new Protocol.V1.RecordArchiveRequest
+        {
+            ClusterId = (await admin.ClusterStatusAsync(Token)).ClusterId,
+            UnixMs = (ulong)DateTimeOffset.UtcNow.AddMinutes(-3).ToUnixTimeMilliseconds(),
+        };
+        await admin.RecordArchiveAsync(progress, Token);
+
+        Assert.Contains("archive-lags", (await lab.RunAsync("cluster", "check")).Output);
+        (await lab.RunAsync("archive", "retire")).Succeeded();
+        Assert.DoesNotContain("archive-lags", (await lab.RunAsync("cluster", "check")).Output);
     }
 
     [Long]
@@ -107,6 +127,9 @@ public sealed class ArchiveTests
             .EnumerateArray().Single();
         long from = span.GetProperty("from_unix_ms").GetInt64();
         long until = span.GetProperty("until_unix_ms").GetInt64();
+        var directory = ArchiveDirectory.ForReading(target["b"]);
+        using var archive = new RestorableMoments(directory, directory.ReadBackups(), DateTimeOffset.UtcNow);
+        long[] stepTimes = [.. archive.Archive.Spans.Single().Steps.Select(one => one.Time.ToUnixTimeMilliseconds())];
         HashSet<long> moments = [];
 
         for (int i = 0; i < 200; i++)
@@ -119,12 +142,11 @@ public sealed class ArchiveTests
             long moment = restored.GetProperty("unix_ms").GetInt64();
             int tick = int.Parse((await target.Client.GetAsync("tick", Token))!, CultureInfo.InvariantCulture);
             Assert.InRange(moment, begun[tick].ToUnixTimeMilliseconds(), at.ToUnixTimeMilliseconds());
+            Assert.DoesNotContain(stepTimes, time => time > moment && time <= at.ToUnixTimeMilliseconds());
             moments.Add(moment);
         }
 
         Assert.InRange(moments.Count, 5, 200);
-        var directory = ArchiveDirectory.ForReading(target["b"]);
-        using var archive = new RestorableMoments(directory, directory.ReadBackups(), DateTimeOffset.UtcNow);
         FinishedBackup last = archive.FindStep(DateTimeOffset.MaxValue)!.Open(directory.Reading);
         Assert.Empty(await RowDiff
             .PairAsync(BackupLab.Open(target["last"]).ReadRangeAsync(KvRange.All), last.ReadRangeAsync(KvRange.All))

@@ -34,6 +34,10 @@ public sealed class DeployPageTests
             eventually scraped; eventually shown
             ssh root@10.0.0.1 'rm -r /var/backups/kvstore/kv-* && systemctl start kvbackup'
             ssh root@10.0.0.1 'kvctl backup verify /var/backups/kvstore/kv-*'
+            ssh root@10.0.0.1 systemctl enable --now kvarchive &
+            archived() { kvctl cluster status -o json | grep '"archive_lag_ms": [0-9]'; }
+            eventually archived
+            eventually ssh root@10.0.0.1 'kvctl archive feed /var/backups/kvstore >/dev/null'
             ssh root@10.0.0.3 'dpkg --purge kvstore && test ! -e /opt/kvstore && ls /var/lib/kvstore/*'
             """);
         Assert.Contains("STATUS=serving", await lab.RunAsync("ssh root@10.0.0.2 cat /run/notified"));

@@ -25,7 +25,7 @@ public sealed partial class KubernetesTests
             at b role grant follower write --all
             at b user add standby --role follower --role monitor >standby.token
             at b standby init $primary
-            {Steps[6]}
+            {Steps[7]}
             """);
 
         await StartServiceAsync("a", at: 1);
@@ -58,7 +58,7 @@ public sealed partial class KubernetesTests
             (cd {site}; {Install})
             """);
         await StartStoresAsync(site, first, isRollout: false);
-        await _lab.RunAsync($"(cd {site}; {Steps[4]})");
+        await _lab.RunAsync($"(cd {site}; {Steps[5]})");
         foreach (V1Service service in (await _kubelet.GetAsync<V1ServiceList>("services")).Items
             .Where(one => one.Spec.Type == "LoadBalancer"))
         {
@@ -74,7 +74,7 @@ public sealed partial class KubernetesTests
                 """);
         }
 
-        await _lab.RunAsync(Steps[5]);
+        await _lab.RunAsync(Steps[6]);
         await StartStoresAsync(site, first, isRollout: true);
         await _lab.RunAsync($"eventually at {site} cluster check");
     }

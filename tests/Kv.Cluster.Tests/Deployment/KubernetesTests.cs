@@ -1,3 +1,4 @@
+using k8s;
 using k8s.Models;
 using Kv.Cluster.Tests.Monitoring;
 using Kv.Cluster.Tests.Packages;
@@ -57,7 +58,7 @@ public sealed partial class KubernetesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task RestorePod_BringsBackWhatTheBackupJobSaved()
+    public async Task RestorePod_BringsBackWhatTheBackupJobAndTheArchiveSaved()
     {
         await RunAndSettleAsync(Install);
         await _lab.RunAsync($"""
@@ -65,6 +66,7 @@ public sealed partial class KubernetesTests : IAsyncLifetime
             eventually kvctl put shop/1 paid
             """);
         await RunTheBackupJobAsync();
+        await RunTheArchiveAsync();
         await RestoreAsync();
     }
 
@@ -131,12 +133,37 @@ public sealed partial class KubernetesTests : IAsyncLifetime
             await _kubelet.CommandWithSecretsAsync(fallback.Containers.Single(), at: 4, root: "job")));
     }
 
+    /// <summary>The pod's second start uploads its steps at once.</summary>
+    private async Task RunTheArchiveAsync()
+    {
+        await _lab.RunAsync(Steps[3]);
+        V1Deployment archive = await _kubelet.GetAsync<V1Deployment>("deployment kvstore-archive");
+        V1PodSpec pod = archive.Spec.Template.Spec;
+        V1PodSpec job = (await _kubelet.GetAsync<V1Job>("job first")).Spec.Template.Spec;
+        Assert.Equal(KubernetesJson.Serialize(job.Volumes), KubernetesJson.Serialize(pod.Volumes));
+        Assert.Equal("Recreate", archive.Spec.Strategy.Type);
+        string command = await _kubelet.CommandWithSecretsAsync(pod.Containers.Single(), at: 4, root: "job");
+
+        await _lab.RunAsync($$"""
+            fed() { kvctl archive feed /run/job.volume/backups | grep "$1"; }
+            uploaded() { restic snapshots --no-lock --tag kvstore-steps --json | grep short_id; }
+            {{command}} &>archive.log &
+            eventually fed paid
+            kvctl put shop/2 shipped
+            eventually fed shipped
+            kill $!; wait $! || true
+            {{command}} &>archive.log &
+            eventually uploaded
+            kill $!; wait $! || true
+            """);
+    }
+
     /// <summary>The test stands in for <c>kubectl wait</c> and <c>kubectl exec</c>, which need a kubelet.</summary>
     private async Task RestoreAsync()
     {
         string rows = await _lab.RunAsync("kvctl scan -o plain");
         await _lab.RunAsync("kvctl delete-range --all --yes; mount -o remount,bind,rw /run/job");
-        await _lab.RunAsync(Steps[3].Split("kubectl wait pod/kvstore-restore")[0]);
+        await _lab.RunAsync(Steps[4].Split("kubectl wait pod/kvstore-restore")[0]);
         V1PodSpec pod = (await _kubelet.GetAsync<V1Pod>("pod kvstore-restore")).Spec;
         await _kubelet.MountSecretsAsync(pod, "job");
         V1Container container = pod.Containers.Single();
@@ -145,8 +172,8 @@ public sealed partial class KubernetesTests : IAsyncLifetime
 
         await _lab.RunAsync($"""
             mount -o remount,bind,ro /run/job
-            {exec} sh -c 'kvctl backup verify backups/kv-*'
-            {exec} {Steps[3].Split("kubectl exec kvstore-restore --")[1]}
+            {exec} sh -c 'kvctl backup verify backups'
+            {exec} {Steps[4].Split("kubectl exec kvstore-restore --")[1]}
             """);
 
         Assert.Equal(rows, await _lab.RunAsync("kvctl scan -o plain"));

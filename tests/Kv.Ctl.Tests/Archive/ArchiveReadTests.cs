@@ -156,6 +156,28 @@ public sealed class ArchiveReadTests : IDisposable
     }
 
     [Fact]
+    public async Task PointsTimeInJson_SelectsThatPoint()
+    {
+        _archive.Step("a=1");
+        _archive.Point(moreKey: "z", delay: TimeSpan.FromMicroseconds(300));
+        CtlResult backups = await new CtlRun().RunAsync("backup", "list", _archive.Folder, "-o", "json");
+        long unixMs = JsonElement.Parse(backups.Output)[1].GetProperty("unix_ms").GetInt64();
+
+        string value = await ReadAsync("get", "z", "--at", $"{DateTimeOffset.FromUnixTimeMilliseconds(unixMs):O}");
+
+        Assert.Equal("1\n", value);
+    }
+
+    [Fact]
+    public async Task VerifyOfAllSteps_WithRecord_SaysThatItNeedsOneBackup()
+    {
+        CtlResult result = await new CtlRun().RunAsync("backup", "verify", _archive.Folder, "--record");
+
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains("--record needs one backup", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task StepsWithoutARestorePoint_AreNotWhole()
     {
         Directory.Delete(Directory.GetDirectories(_archive.Folder, "kv-*").Single(), recursive: true);

@@ -89,15 +89,17 @@ internal sealed class MadeUpArchive : IDisposable
 
     /// <summary>Takes a restore point of the present rows, and the step that gives it its place.</summary>
     /// <param name="moreKey">A key that only the point has, and that sorts last; null = none.</param>
-    public string Point(string? moreKey = null)
+    /// <param name="delay">How long after a whole second the point is taken.</param>
+    public string Point(string? moreKey = null, TimeSpan delay = default)
     {
         _ticks++;
+        DateTimeOffset time = RegionTime + delay;
         string folder = Path.Combine(Folder, $"kv-{RegionTime:yyyyMMdd'T'HHmmss}Z");
-        BackupManifest manifest = ClusterDescription.Empty() with { ClusterId = 9, Time = RegionTime };
+        BackupManifest manifest = ClusterDescription.Empty() with { ClusterId = 9, Time = time };
         using (var writer = BackupWriter.Begin(_files, folder, manifest))
         {
             using RegionFileWriter file = writer.Open(
-                new BackupRegion { Number = 0, Start = [], End = [], Revision = _ticks, Time = RegionTime });
+                new BackupRegion { Number = 0, Start = [], End = [], Revision = _ticks, Time = time });
             _rows.Select(static row => RowOf(row.Key, row.Value)).Concat(moreKey is null ? [] : [RowOf(moreKey, "1")])
                 .ToList().ForEach(file.Add);
             writer.Finish(manifest with { Regions = [file.Finish()] });

@@ -65,8 +65,13 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
     /// <summary>
     /// Uploads the steps in a directory of backups, and removes the earlier snapshots of that archive.
     /// </summary>
+    /// <param name="folder">The directory with the backups.</param>
+    /// <param name="clusterId">Of the newest step.</param>
+    /// <param name="archive">The archive's id.</param>
+    /// <param name="isWhole">False = the directory has lost a file, which only earlier snapshots may have.</param>
+    /// <param name="cancellationToken">Ends the upload.</param>
     public async Task UploadStepsAsync(
-        string folder, ulong clusterId, uint archive, CancellationToken cancellationToken)
+        string folder, ulong clusterId, uint archive, Func<bool> isWhole, CancellationToken cancellationToken)
     {
         string own = $"archive-{archive:x8}";
         BucketSnapshot[] earlier = Array.FindAll(
@@ -83,7 +88,7 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
             ],
             folder,
             cancellationToken);
-        if (earlier.Length >= StepSnapshotsMax)
+        if (earlier.Length >= StepSnapshotsMax && isWhole())
         {
             await ForgetAsync(
                 earlier.Where(static one => one.HasOnlyTagsOfSteps).Select(static one => one.ToStoredPoint()),

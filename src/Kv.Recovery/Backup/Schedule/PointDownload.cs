@@ -55,7 +55,7 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
             new ArchiveDirectory(new BackupFileSystem(), new ReadOnlyFileSystem(), directory.Folder).WriteHeads();
             output.Note(
                 $"the archived steps of snapshot {steps.ShortId} are downloaded too; 'kvctl backup list "
-                    + $"{directory.Folder}' shows the moments that can be restored");
+                    + $"{directory.Folder} --spans' shows the moments that can be restored");
         }
     }
 
