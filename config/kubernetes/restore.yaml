@@ -7,6 +7,14 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   terminationGracePeriodSeconds: 1
+  # The volume allows one node, which is that of the archive while it runs.
+  affinity:
+    podAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+        - weight: 100
+          podAffinityTerm:
+            labelSelector: { matchLabels: { app: kvstore-archive } }
+            topologyKey: kubernetes.io/hostname
   securityContext:
     runAsNonRoot: true
     fsGroup: 7400

@@ -68,7 +68,13 @@ internal static class RestoreCommand
         if (options.IsPartial(context.Parsed.CommandResult))
         {
             FinishedBackup part = await directory.ChooseAsync(at, named, named ?? await ReadIdAsync());
-            RequireRepeatable(part.Manifest, at);
+
+            // No step is made while keys are lost, so there the newest one stays the same.
+            if (!context.Parsed.GetValue(options.Lost) && directory.Moments.Archive.Timelines.Count > 0)
+            {
+                RequireRepeatable(part.Manifest, at);
+            }
+
             return part;
         }
 
@@ -99,11 +105,12 @@ internal static class RestoreCommand
     /// </summary>
     private static void RequireRepeatable(BackupManifest chosen, DateTimeOffset at)
     {
-        if (chosen.ReplayedPoint is not null && at > chosen.Date && at > TimeProvider.System.GetUtcNow())
+        if (at > chosen.Date && at > TimeProvider.System.GetUtcNow())
         {
             throw CtlException.Usage(
-                "the archive's newest step changes every second, and already has the writes that you may want to "
-                    + $"undo; give an earlier time, or --at {chosen.PointText} for that step");
+                "an archive's newest moment changes every second, and already has the writes that you may want to "
+                    + $"undo; give an earlier time, or --at {TimeText.FormatExact(TimeText.RoundUpToMs(chosen.Date))} "
+                    + "for that moment");
         }
     }
 

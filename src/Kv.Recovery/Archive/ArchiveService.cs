@@ -128,11 +128,10 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
     /// <summary>Returns if the schedule allows no point yet.</summary>
     private async Task KeepPointsAsync(CancellationToken cancellationToken)
     {
-        // Points go on without steps. They wait a while, since a point before the first step is no base.
-        TimeSpan patience = options.PointInterval < PointRetry ? options.PointInterval : PointRetry;
         while (true)
         {
-            ArchiveProgress? progress = await WaitForProgressAsync(patience, cancellationToken);
+            // Points go on without steps. They wait first, since a point before the first step is no base.
+            ArchiveProgress? progress = await WaitForProgressAsync(options.PointInterval, cancellationToken);
             PointNeed need = progress is null
                 ? PointNeeds.FindWithoutSteps(directory.ReadBackups(), options)
                 : PointNeeds.Find(directory, directory.ReadBackups(), options);
@@ -202,17 +201,18 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
         try
         {
             await bucket.UploadStepsAsync(
-                directory.Parent, clusterId, newest.Timeline.Archive, IsWhole, cancellationToken);
+                directory.Parent, clusterId, newest.Timeline.Archive, KeepEarlierFor, cancellationToken);
         }
         finally
         {
             _isUploading = false;
         }
 
-        bool IsWhole()
+        // Only earlier snapshots have a file that the directory has lost.
+        TimeSpan KeepEarlierFor()
         {
             using var archive = StepArchive.Open(directory, backups: []);
-            return archive.Faults.Count == 0;
+            return archive.Faults.Count == 0 ? TimeSpan.Zero : options.Keep;
         }
     }
 

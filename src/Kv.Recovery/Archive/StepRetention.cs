@@ -20,6 +20,15 @@ internal static class StepRetention
         }
 
         TimeSpan oldest = newest.Last.Uptime - keep;
+        foreach (Timeline unreadable in archive.Timelines.Where(static timeline => timeline.Chains.Count == 0))
+        {
+            // Its steps are older than those of every later timeline.
+            if (archive.Chains.Any(one => one.Timeline.Value > unreadable.Id.Value && one.Steps[0].Uptime < oldest))
+            {
+                yield return (unreadable.Id, long.MaxValue);
+            }
+        }
+
         foreach (StepChain chain in archive.Chains)
         {
             bool isNewest = chain.Timeline == newest.Timeline;

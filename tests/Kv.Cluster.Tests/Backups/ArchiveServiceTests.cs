@@ -13,7 +13,8 @@ public sealed class ArchiveServiceTests
         trap 'echo "failed: $BASH_COMMAND" >&2; cat log >&2' ERR
         trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
         eventually() {
-          for _ in {1..600}; do "$@" && return; sleep 0.2; done
+          local end=$((SECONDS + 120))
+          while [ $SECONDS -lt $end ]; do "$@" && return; sleep 0.2; done
           "$@"
         }
         serve() { kvctl archive run b "$@" 2>>log & service=$!; }
@@ -22,6 +23,10 @@ public sealed class ArchiveServiceTests
         write() { kvctl put key "$1" >/dev/null; eventually has "$1"; }
         time_of() { kvctl archive history b key | grep -P "\t$1\t" | sed -n 1p | cut -f 1; }
         cluster_ids() { kvctl backup list b -o json | grep -oP '"cluster_id": "\K\w+'; }
+        is_uploaded() {
+          rm -rf d
+          kvctl backup download d &>/dev/null && [ "$(kvctl archive get d key 2>/dev/null)" = "$1" ]
+        }
         timelines() { ls b/steps | grep -c '\.head$'; }
         """;
 
@@ -116,7 +121,7 @@ public sealed class ArchiveServiceTests
     }
 
     [Fact]
-    public async Task NewCluster_ThatWaitsForItsRestore_DoesNotEmptyTheFeed()
+    public async Task NewCluster_ThatWaitsForItsRestore_GetsNoStepAndNoPoint()
     {
         await using BackupLab lost = await BackupLab.StartAsync();
         await using BackupLab next = await BackupLab.StartAsync();
@@ -124,9 +129,11 @@ public sealed class ArchiveServiceTests
 
         await RunAsync(next.Cluster, lost[""], $$"""
             kvctl archive feed b --follow >feed & feed=$!
-            serve
-            eventually grep -qE 'has no keys|in timeline 2' log
+            serve --point-interval 1s
+            eventually grep -qE 'no backup of a new cluster|in timeline 2' log
             [ "$(timelines)" = 1 ]
+            kvctl backup rotate b | grep 'no backup of a new cluster'
+            stop; serve
             kvctl restore b --at latest
             eventually grep -q 'in timeline 2' log
             write new
@@ -189,10 +196,6 @@ public sealed class ArchiveServiceTests
             {{ScheduledBackupTests.UseBucket}}
             restic init
             uploads() { restic snapshots --no-lock --json --tag kvstore-steps | grep -oP '"short_id":"\K\w+'; }
-            is_uploaded() {
-              rm -rf d
-              kvctl backup download d &>/dev/null && [ "$(kvctl archive get d key 2>/dev/null)" = "$1" ]
-            }
             kvctl put key 1
             serve --upload-interval 100ms; write 2; write 3
             eventually is_uploaded 3
@@ -219,6 +222,32 @@ public sealed class ArchiveServiceTests
             """);
 
         Assert.Equal("key=3", await target.ScanAsync(""));
+    }
+
+    [Fact]
+    public async Task Download_WhoseNewestPointIsOfTheServicesDowntime_AlsoFetchesTheBaseOfTheSteps()
+    {
+        ScheduledBackupTests.RequireRestic();
+        await using BackupLab lab = await BackupLab.StartAsync();
+
+        await RunAsync(lab.Cluster, lab[""], $$"""
+            {{ScheduledBackupTests.UseBucket}}
+            restic init
+            kvctl put key 1
+            serve; write 2
+            eventually test -e b/.next-point
+            eventually bash -c 'kvctl cluster status -o json | grep "last_backup_unix_ms.: [0-9]"'
+            stop
+            kvctl put key 3
+            kvctl backup b/kv-$(date -u -d '1 second' +%Y%m%dT%H%M%SZ)
+            newest=$(ls b | grep ^kv- | tail -n 1)
+            sleep 1
+            restic unlock
+            (cd b; RESTIC_REPOSITORY=../bucket RESTIC_PASSWORD_FILE=../password RESTIC_CACHE_DIR=../cache \
+              restic backup --tag kvstore --tag "$(cd ..; cluster_ids | tail -n 1)" "$newest")
+            serve --upload-interval 100ms; write 4
+            eventually is_uploaded 4
+            """);
     }
 
     private static Task<string> RunAsync(TestCluster cluster, string folder, string commands) =>

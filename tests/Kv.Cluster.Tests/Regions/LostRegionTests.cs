@@ -95,6 +95,29 @@ public sealed class LostRegionTests : IAsyncLifetime
 
     [Long]
     [Fact]
+    public async Task LostKeys_ComeBackFromTheArchive_WhoseServiceKeepsRunning()
+    {
+        string archive = _folder["archive"];
+        using System.Diagnostics.Process service =
+            KvctlProcess.Start(Survivors, "archive", "run", archive, "--token-file", _folder["token"]);
+        _ = service.StandardError.ReadToEndAsync(Token);
+        await UntilItSucceedsAsync("archive", "feed", archive);
+        await _client.PutAsync("m/1", "archived", Token);
+        await UntilItSucceedsAsync("archive", "get", archive, "m/1");
+        await LoseAsync(losesSystemRegion: false);
+        await UntilItSucceedsAsync([.. _recover, "--recreate"]);
+        await _client.PutAsync("a/1", "new", Token);
+        await RequireLostAsync();
+
+        await RunAsync($"restore {archive} --at latest --lost");
+
+        Assert.Equal("archived", await _client.GetTextAsync("m/1", Token));
+        await UntilItSucceedsAsync("archive", "get", archive, "a/1");
+        service.Kill();
+    }
+
+    [Long]
+    [Fact]
     public async Task LostKeys_StayLostThroughSplitsAndRestarts_UntilTheyAreOpenedEmpty()
     {
         await _client.PutAsync("m/1", "lost", Token);

@@ -272,6 +272,22 @@ public sealed class ArchiveReadTests : IDisposable
     }
 
     [Fact]
+    public async Task Age_AlsoRemovesACorruptLastFile_OnceTheNextTimelineIsAsOld()
+    {
+        _archive.Options = _archive.Options with { Keep = TimeSpan.FromSeconds(2), MergeCount = 1 };
+        _archive.Step("a=1");
+        await File.WriteAllTextAsync(_archive.StepFiles[^1], "torn", TestContext.Current.CancellationToken);
+        _archive.BeginTimeline();
+        _archive.Point();
+        Array.ForEach(["b=1", "b=2", "b=3", "b=4"], change => _archive.Step(change));
+
+        _archive.Review();
+        _archive.Review();
+
+        Assert.Equal(0, (await new CtlRun().RunAsync("backup", "verify", _archive.Folder)).ExitCode);
+    }
+
+    [Fact]
     public async Task SizeLimit_RemovesTheOldestSteps_AndLeavesNoFault()
     {
         _archive.Options = _archive.Options with { BytesMax = 1_000, MergeCount = 1 };

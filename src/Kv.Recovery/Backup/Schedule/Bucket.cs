@@ -68,10 +68,11 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
     /// <param name="folder">The directory with the backups.</param>
     /// <param name="clusterId">Of the newest step.</param>
     /// <param name="archive">The archive's id.</param>
-    /// <param name="isWhole">False = the directory has lost a file, which only earlier snapshots may have.</param>
+    /// <param name="keepEarlierFor">Tells after the upload how old an earlier snapshot has to be to go.</param>
     /// <param name="cancellationToken">Ends the upload.</param>
     public async Task UploadStepsAsync(
-        string folder, ulong clusterId, uint archive, Func<bool> isWhole, CancellationToken cancellationToken)
+        string folder, ulong clusterId, uint archive, Func<TimeSpan> keepEarlierFor,
+        CancellationToken cancellationToken)
     {
         string own = $"archive-{archive:x8}";
         BucketSnapshot[] earlier = Array.FindAll(
@@ -88,11 +89,12 @@ internal sealed class Bucket(Restic restic, TimeProvider clock)
             ],
             folder,
             cancellationToken);
-        if (earlier.Length >= StepSnapshotsMax && isWhole())
+        TimeSpan kept = keepEarlierFor();
+        BucketSnapshot[] needless =
+            Array.FindAll(earlier, one => one.HasOnlyTagsOfSteps && clock.GetUtcNow() - one.UploadTime >= kept);
+        if (needless.Length >= StepSnapshotsMax)
         {
-            await ForgetAsync(
-                earlier.Where(static one => one.HasOnlyTagsOfSteps).Select(static one => one.ToStoredPoint()),
-                cancellationToken);
+            await ForgetAsync(needless.Select(static one => one.ToStoredPoint()), cancellationToken);
         }
     }
 

@@ -27,7 +27,13 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
                 var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), directory.PathOf(snapshot.Point));
                 output.Note(RestoreMoment.Describe(backup));
                 NoteNext(snapshots, chosen.ClusterId, at);
-                await DownloadStepsAsync(backup.Manifest, cancellationToken);
+                if (await TryDownloadStepsAsync(backup.Manifest, cancellationToken))
+                {
+                    IEnumerable<KeyValuePair<PointCandidate, BucketSnapshot>> earlier = snapshots
+                        .Where(one => one.Key.ClusterId == chosen.ClusterId && one.Key.Time < chosen.Time);
+                    await DownloadBaseOfStepsAsync(backup.Manifest, earlier, at, cancellationToken);
+                }
+
                 return (backup, snapshot);
             }
 
@@ -46,16 +52,47 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
         }
     }
 
-    private async Task DownloadStepsAsync(BackupManifest point, CancellationToken cancellationToken)
+    private async Task<bool> TryDownloadStepsAsync(BackupManifest point, CancellationToken cancellationToken)
     {
-        if (await bucket.ReadStepsAsync(point.ClusterId, cancellationToken) is [.., var steps]
-            && steps.UploadTime > point.Time)
+        if (await bucket.ReadStepsAsync(point.ClusterId, cancellationToken) is not [.., var steps]
+            || steps.UploadTime <= point.Time)
         {
-            await bucket.DownloadAsync(steps, directory.Folder, cancellationToken);
-            new ArchiveDirectory(new BackupFileSystem(), new ReadOnlyFileSystem(), directory.Folder).WriteHeads();
-            output.Note(
-                $"the archived steps of snapshot {steps.ShortId} are downloaded too; 'kvctl backup list "
-                    + $"{directory.Folder} --spans' shows the moments that can be restored");
+            return false;
+        }
+
+        await bucket.DownloadAsync(steps, directory.Folder, cancellationToken);
+        new ArchiveDirectory(new BackupFileSystem(), new ReadOnlyFileSystem(), directory.Folder).WriteHeads();
+        output.Note(
+            $"the archived steps of snapshot {steps.ShortId} are downloaded too; 'kvctl backup list "
+                + $"{directory.Folder} --spans' shows the moments that can be restored");
+        return true;
+    }
+
+    /// <summary>A point from a time without steps is no base of later ones, which then need an earlier point.</summary>
+    private async Task DownloadBaseOfStepsAsync(
+        BackupManifest point, IEnumerable<KeyValuePair<PointCandidate, BucketSnapshot>> earlier, DateTimeOffset at,
+        CancellationToken cancellationToken)
+    {
+        var steps = ArchiveDirectory.ForReading(directory.Folder);
+        using var archive = StepArchive.Open(steps, steps.ReadBackups());
+        StepChain? chain =
+            archive.Chains.LastOrDefault(one => one.ClusterId == point.ClusterId && one.Steps[0].Time <= at);
+        ArchivedStep? wanted = chain?.Steps.Last(step => step.Time <= at);
+        if (chain is null || wanted!.RegionTime <= point.RegionTime || chain.BaseOf(wanted.Number) is not null)
+        {
+            return;
+        }
+
+        foreach ((PointCandidate candidate, BucketSnapshot snapshot) in
+            earlier.Where(one => one.Key.Time >= chain.Steps[0].Time).OrderByDescending(static one => one.Key.Time))
+        {
+            chain.Place(snapshot.Point, await bucket.ReadManifestAsync(snapshot, cancellationToken));
+            if (chain.BaseOf(wanted.Number) is not null)
+            {
+                await bucket.DownloadAsync(snapshot, directory.Folder, cancellationToken);
+                output.Note($"the steps continue the earlier point of {candidate.Name}, which is downloaded too");
+                return;
+            }
         }
     }
 

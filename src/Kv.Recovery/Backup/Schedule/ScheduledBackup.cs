@@ -16,7 +16,8 @@ internal sealed class ScheduledBackup(
 
     /// <summary>Null = a backup is due.</summary>
     public async Task<string?> WhyNotDueAsync(RotationOptions options, CancellationToken cancellationToken) =>
-        WhyTooSoon(options) ?? await WhyNotNeededAsync(options, cancellationToken);
+        WhyTooSoon(options) ?? await WhyNotNeededAsync(options, cancellationToken)
+            ?? await WhyNotYetRestoredAsync(cancellationToken);
 
     public async Task<TakenBackup> TakeAsync(RotationOptions options, CancellationToken cancellationToken)
     {
@@ -100,6 +101,24 @@ internal sealed class ScheduledBackup(
 
         string next = TimeText.Format(DateTimeOffset.FromUnixTimeSeconds(state.NextPoint!.Value));
         return $"no backup before {next}: differentials read at most a quarter of the time";
+    }
+
+    /// <summary>The backup of a new cluster that waits for its restore would count as the newest one.</summary>
+    private async Task<string?> WhyNotYetRestoredAsync(CancellationToken cancellationToken)
+    {
+        ulong[] backedUp = [.. directory.ReadScheduled().Select(static entry => entry.Manifest!.ClusterId)];
+        if (backedUp.Length == 0)
+        {
+            return null;
+        }
+
+        await using IKvData data = await openData(cancellationToken);
+        ulong clusterId = await ClusterDescription.ReadIdAsync(data, cancellationToken);
+        bool isNew = !backedUp.Contains(clusterId);
+        var first = new ScanOptions { Limit = 1, KeysOnly = true };
+        return isNew && !await data.Client.ScanAsync(first, cancellationToken).AnyAsync(cancellationToken)
+            ? "no backup of a new cluster without keys, since the directory has those of another cluster"
+            : null;
     }
 
     private async Task<string?> WhyNotNeededAsync(RotationOptions options, CancellationToken cancellationToken)
