@@ -108,9 +108,9 @@ internal static class RestoreCommand
         if (at > chosen.Date && at > TimeProvider.System.GetUtcNow())
         {
             throw CtlException.Usage(
-                "an archive's newest moment changes every second, and already has the writes that you may want to "
-                    + $"undo; give an earlier time, or --at {TimeText.FormatExact(TimeText.RoundUpToMs(chosen.Date))} "
-                    + "for that moment");
+                "an archive's newest moment changes every second, so a resumed restore would get another one; give "
+                    + $"--at {TimeText.FormatExact(TimeText.RoundUpToMs(chosen.Date))}, or a time before the writes "
+                    + "that you want to undo");
         }
     }
 

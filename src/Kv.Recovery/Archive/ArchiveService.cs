@@ -96,7 +96,9 @@ internal sealed class ArchiveService(ArchiveDirectory directory, ArchiveSurround
                 or DamagedBackupException or ResticException or IOException or UnauthorizedAccessException)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                string problem = FileFailures.Explain(cause) ?? cause.Message;
+                string problem = cause is KvException { IsClusterReplaced: true }
+                    ? "the seeds lead to a new cluster"
+                    : FileFailures.Explain(cause) ?? cause.Message;
                 if (problem != logged)
                 {
                     options.Log($"{what} has failed, and is tried again: {problem}");

@@ -21,7 +21,7 @@ internal static partial class TimeText
         return TryParse(text) is { Kind: DateTimeKind.Utc } time
             ? new DateTimeOffset(time, TimeSpan.Zero)
             : throw new FormatException($"'{text}' is not a time with a zone; write 2027-01-05T14:07Z, "
-                + "2027-01-05T15:07:30+01:00 or @1799158050");
+                + "2027-01-05T15:07:30+01:00 or, in Unix seconds, @1799158050.120");
     }
 
     /// <summary>In UTC if the text has a zone, and else of an unspecified kind. Null = it is no time.</summary>
