@@ -22,6 +22,7 @@ internal sealed class ArchiveKeeper(
     /// <summary>The files that a merge has found to be corrupt.</summary>
     private readonly HashSet<string> _corrupt = new(StringComparer.Ordinal);
 
+    private IReadOnlyList<DamagedBackupException> _loggedFaults = [];
     private bool _hasLackedSpace;
     private long _bytes;
     private long _reserveBytes = SpareBytes;
@@ -56,6 +57,7 @@ internal sealed class ArchiveKeeper(
             using (var archive = StepArchive.Open(directory, backups))
             {
                 firstKept = [.. StepRetention.FindFirstKept(archive, backups, options.Keep)];
+                LogNew(archive.Faults);
             }
 
             foreach ((TimelineId timeline, long step) in firstKept)
@@ -75,6 +77,17 @@ internal sealed class ArchiveKeeper(
         {
             // The lock is free between two merges, so that no step waits for many.
         }
+    }
+
+    private void LogNew(IReadOnlyList<DamagedBackupException> faults)
+    {
+        foreach (DamagedBackupException fault in
+            faults.ExceptBy(_loggedFaults.Select(static one => one.File), static one => one.File))
+        {
+            options.Log($"the archive has a fault, which an off-site copy of the file can repair: {fault.Message}");
+        }
+
+        _loggedFaults = faults;
     }
 
     private long ExcessBytes(long pendingBytes) => Math.Max(

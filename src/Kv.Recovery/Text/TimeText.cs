@@ -6,6 +6,8 @@ namespace Kv.Recovery.Text;
 /// <summary>Times in ISO 8601, also with a space before the time of day, and UTC for Z, as kvctl prints them.</summary>
 internal static partial class TimeText
 {
+    private const int UnixMsDigits = 13;
+
     /// <summary>Takes a time with a zone, since a guess could be wrong by hours, or @ and Unix seconds.</summary>
     /// <exception cref="FormatException">It is neither.</exception>
     public static DateTimeOffset Parse(string text)
@@ -18,10 +20,16 @@ internal static partial class TimeText
             return DateTimeOffset.UnixEpoch.AddTicks((long)(unix * TimeSpan.TicksPerSecond));
         }
 
-        return TryParse(text) is { Kind: DateTimeKind.Utc } time
-            ? new DateTimeOffset(time, TimeSpan.Zero)
-            : throw new FormatException($"'{text}' is not a time with a zone; write 2027-01-05T14:07Z, "
-                + "2027-01-05T15:07:30+01:00 or, in Unix seconds, @1799158050.120");
+        if (TryParse(text) is { Kind: DateTimeKind.Utc } time)
+        {
+            return new DateTimeOffset(time, TimeSpan.Zero);
+        }
+
+        string number = text.TrimStart('@');
+        throw new FormatException($"'{text}' is not a time with a zone; "
+            + (number.Length == UnixMsDigits && number.All(char.IsAsciiDigit)
+                ? $"if these are Unix milliseconds, write @{number[..^3]}.{number[^3..]}"
+                : "write 2027-01-05T14:07Z, 2027-01-05T15:07:30+01:00 or @1799158050"));
     }
 
     /// <summary>In UTC if the text has a zone, and else of an unspecified kind. Null = it is no time.</summary>

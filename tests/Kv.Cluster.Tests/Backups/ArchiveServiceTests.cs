@@ -211,6 +211,7 @@ public sealed class ArchiveServiceTests
             eventually is_past_removal
             stop
             uploads | grep "$whole"
+            [ "$(grep -c 'the archive has a fault' log)" = 1 ]
 
             restic unlock
             restic tag --add mine "$whole"

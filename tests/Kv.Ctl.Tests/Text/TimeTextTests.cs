@@ -37,4 +37,10 @@ public sealed class TimeTextTests
     [InlineData("@1799158050500")]
     public void Time_ThatCouldBeMisread_IsRejected(string text) =>
         Assert.Contains("not a time with a zone", Assert.Throws<FormatException>(() => TimeText.Parse(text)).Message);
+
+    [Theory]
+    [InlineData("1799158050120")]
+    [InlineData("@1799158050120")]
+    public void UnixMilliseconds_AreRejected_WithTheirFormInSeconds(string text) =>
+        Assert.EndsWith("write @1799158050.120", Assert.Throws<FormatException>(() => TimeText.Parse(text)).Message);
 }
