@@ -106,7 +106,8 @@ internal sealed class ScheduledBackup(
     /// <summary>The backup of a new cluster that waits for its restore would count as the newest one.</summary>
     private async Task<string?> WhyNotYetRestoredAsync(CancellationToken cancellationToken)
     {
-        ulong[] backedUp = [.. directory.ReadScheduled().Select(static entry => entry.Manifest!.ClusterId)];
+        ulong[] backedUp =
+            [.. directory.ReadScheduled().Select(static entry => entry.Manifest?.ClusterId).OfType<ulong>()];
         if (backedUp.Length == 0)
         {
             return null;
