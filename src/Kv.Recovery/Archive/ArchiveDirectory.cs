@@ -158,8 +158,14 @@ internal sealed class ArchiveDirectory(IFileSystem files, IFileSystem reading, s
         StepName[] removed = Array.FindAll(own, name => name.Last < step);
         if (removed is [.., var last])
         {
-            ChangeHead(timeline, head => head with { First = Math.Max(head.First, last.Last + 1) }, isDurable: true);
-            Delete(removed);
+            // The next head may be torn, and would then name the files that a power cut has brought back.
+            lock (_lock)
+            {
+                long first = last.Last + 1;
+                ChangeHead(timeline, head => head with { First = Math.Max(head.First, first) }, isDurable: true);
+                Delete(removed);
+                files.SyncDirectory(Folder, SyncSites.BackupSync);
+            }
         }
 
         if (removed.Length == own.Length && ReadHead(timeline)?.Last < step)

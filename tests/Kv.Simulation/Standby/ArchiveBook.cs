@@ -21,7 +21,8 @@ internal sealed class ArchiveBook(
         using var archive = StepArchive.Open(directory, points);
         if (archive.Faults is [var fault, ..])
         {
-            problem($"the archive has a fault: {fault.Message}");
+            string steps = string.Join(' ', directory.ListSteps().Select(static name => $"{name.First}-{name.Last}"));
+            problem($"the archive has a fault: {fault.Message}; it has {steps}, and {archive.Timelines[^1].Head}");
         }
 
         if (archive.Timelines.Any(static timeline => timeline.Id.Number > 1))
