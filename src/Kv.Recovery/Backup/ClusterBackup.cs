@@ -26,7 +26,7 @@ internal sealed class ClusterBackup(IKvData data, KvAdmin admin, BackupOutput ou
         var request = new Protocol.V1.RecordBackupRequest
         {
             ClusterId = manifest.ClusterId,
-            UnixMs = (ulong)time.ToUnixTimeMilliseconds(),
+            UnixMs = (ulong)TimeText.RoundUpToMs(time).ToUnixTimeMilliseconds(),
         };
         await admin.RecordBackupAsync(request, cancellationToken);
     }
