@@ -139,7 +139,14 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
         while (!process.WaitForExit(TimeSpan.FromMilliseconds(100)))
         {
             process.Refresh();
-            peak = Math.Max(peak, process.HasExited ? 0 : process.PeakWorkingSet64);
+            try
+            {
+                peak = Math.Max(peak, process.PeakWorkingSet64);
+            }
+            catch (InvalidOperationException)
+            {
+                // It has exited since the wait.
+            }
         }
 
         double seconds = Stopwatch.GetElapsedTime(begun).TotalSeconds;

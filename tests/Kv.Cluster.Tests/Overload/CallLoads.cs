@@ -140,9 +140,12 @@ internal static class CallLoads
             Suffix = "?wait_ms=1000",
             Variants = 256,
         };
-        IEnumerable<string> touches = Enumerable.Range(0, Dataset.LargeCount)
+
+        // Their values have to fit one transaction.
+        IEnumerable<string> touches = Enumerable.Range(0, 7)
             .Select(static i => $"{{'op':'touch','key':'{LargeKey(i).ToStringUtf8()}','ttl_ms':3600000}}");
-        yield return Post("transact", "touches of stored values", $"{{'operations':[{string.Join(',', touches)}]}}");
+        string transaction = $"{{'operations':[{string.Join(',', touches)}]}}";
+        yield return Post("transact", "touches of stored values", transaction) with { MayConflict = true };
         yield return Post("views/open", "views", "{'prefix':'large/','age_ms':2000}");
         foreach (string call in (string[])["keep", "close"])
         {

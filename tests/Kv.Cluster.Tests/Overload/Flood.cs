@@ -286,6 +286,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         outcome = text.StartsWith("placement runs on another store", StringComparison.Ordinal) ? "not_leader" : outcome;
         Count(outcome);
         bool isClear = Served.Contains(outcome) || (Delayed.Contains(outcome) && text.Length > 0)
+            || (load.MayConflict && outcome == "conflict")
             || (Limited.Contains(outcome) && text.Contains("retry in", StringComparison.Ordinal));
         if (load.Limit is { } limit ? !text.Contains(limit, StringComparison.Ordinal) : !isClear)
         {

@@ -59,6 +59,9 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     /// <summary>A store that is not flooded stands still for the first seconds, and then has to catch up.</summary>
     public bool FreezesFollower { get; init; }
 
+    /// <summary>Its transactions read the keys that the others of its flood write.</summary>
+    public bool MayConflict { get; init; }
+
     public bool NeedsViewHandle { get; init; }
 
     /// <summary>Bodies that differ, as by their keys.</summary>
