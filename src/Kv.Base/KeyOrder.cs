@@ -1,7 +1,7 @@
 namespace Kv.Base;
 
 /// <summary>Unsigned lexicographic order of bytes: the order of every key in every layer.</summary>
-public sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>, IComparer<byte[]>
+public sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>, IComparer<byte[]>, IEqualityComparer<byte[]>
 {
     public static readonly KeyOrder Instance = new();
 
@@ -12,6 +12,16 @@ public sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>, IComparer<byte[]
     public int Compare(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceCompareTo(y.Span);
 
     public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
+
+    public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+    /// <summary>Each process has its own seed, so that no user can choose keys that collide.</summary>
+    public int GetHashCode(byte[] obj)
+    {
+        HashCode hash = default;
+        hash.AddBytes(obj);
+        return hash.ToHashCode();
+    }
 
     /// <summary>
     /// The smallest key above every key that starts with <paramref name="prefix"/>; null when there is none (empty, or

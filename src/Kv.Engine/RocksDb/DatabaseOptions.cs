@@ -40,6 +40,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     private const long RowCacheBytesMax = 64 << 20;
 
+    /// <summary>Of a memtable's size: ten bits for a record of 60 bytes.</summary>
+    private const double AuxFilterShare = 0.02;
+
     private readonly LongKeys _longKeys;
     private readonly NativeObject _cache;
     private readonly NativeObject[] _families;
@@ -69,6 +72,10 @@ internal sealed unsafe class DatabaseOptions : IDisposable
             Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, TableLayout.Default),
             Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, TableLayout.Default),
         ];
+
+        // Most reads of aux are for keys that have no record.
+        Native.OptionsSetMemtableFilterShare(_families[1].Pointer, AuxFilterShare);
+        Native.OptionsSetMemtableFiltersKeys(_families[1].Pointer, 1);
 
         DataShape = LevelShape.For(options, OpenedTableBytes);
         ApplyData(options);

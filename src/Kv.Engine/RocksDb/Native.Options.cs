@@ -123,6 +123,12 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_memtable_max_range_deletions")]
     internal static partial void OptionsSetMemtableRangeDeletesMax(nint options, uint count);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_memtable_prefix_bloom_size_ratio")]
+    internal static partial void OptionsSetMemtableFilterShare(nint options, double share);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_memtable_whole_key_filtering")]
+    internal static partial void OptionsSetMemtableFiltersKeys(nint options, byte value);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_level_compaction_dynamic_level_bytes")]
     internal static partial void OptionsSetDynamicLevelBytes(nint options, byte value);
 

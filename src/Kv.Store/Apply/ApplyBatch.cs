@@ -4,6 +4,7 @@
 // into the engine when it exceeds its bound (Memory law).
 //
 // Invariant: of a readable batch, the engine's batch holds only rows of meta until it is written.
+using System.Buffers;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
@@ -28,9 +29,14 @@ internal sealed class ApplyBatch(
 
     // What the engine had, which only this loop changes: forgotten when the batch is written.
     private (ColumnFamily Family, byte[] Key, byte[]? Value)? _lastRead;
+    private byte[]? _readValue;
 
     /// <summary>All that went into the overlay, including rows that were replaced since.</summary>
     private long _overlaidBytes;
+
+    // While a removal of expired keys is evaluated.
+    private NearbyReads? _nearbyData;
+    private NearbyReads? _nearbyAux;
 
     // One stored value at a time: the one that is being put, or the one that was peeked at.
     private byte[] _scratch = new byte[512];
@@ -166,12 +172,28 @@ internal sealed class ApplyBatch(
         }
 
         _peekedBytes = 0;
-        engine.TryRead(ColumnFamily.Data, key, this, static (stored, batch) =>
+        TryReadEngine(ColumnFamily.Data, key, static (stored, batch) =>
         {
             stored.CopyTo(batch.Scratch(stored.Length));
             batch._peekedBytes = stored.Length;
         });
         return _scratch.AsSpan(0, _peekedBytes);
+    }
+
+    /// <summary>
+    /// Until <see cref="EndNearbyReads"/>, all reads are of keys in this range, mostly by rising keys.
+    /// </summary>
+    public void BeginNearbyReads(byte[] start, byte[] end)
+    {
+        _nearbyData = new NearbyReads(engine, ColumnFamily.Data, start, end);
+        _nearbyAux = new NearbyReads(engine, ColumnFamily.Aux, start, end);
+    }
+
+    public void EndNearbyReads()
+    {
+        _nearbyData?.Dispose();
+        _nearbyAux?.Dispose();
+        (_nearbyData, _nearbyAux) = (null, null);
     }
 
     /// <summary>
@@ -227,6 +249,7 @@ internal sealed class ApplyBatch(
 
     public void Dispose()
     {
+        EndNearbyReads();
         _view?.Release();
         _batch.Dispose();
     }
@@ -236,11 +259,18 @@ internal sealed class ApplyBatch(
     {
         if (_lastRead is not { } last || last.Family != family || !key.AsSpan().SequenceEqual(last.Key))
         {
-            _lastRead = last = (family, key, engine.Get(family, key));
+            _readValue = null;
+            TryReadEngine(family, key, static (value, batch) => batch._readValue = value.ToArray());
+            _lastRead = last = (family, key, _readValue);
         }
 
         return last.Value;
     }
+
+    private bool TryReadEngine(ColumnFamily family, byte[] key, ReadOnlySpanAction<byte, ApplyBatch> read) =>
+        (family == ColumnFamily.Data ? _nearbyData : _nearbyAux) is { } nearby
+            ? nearby.TryRead(key, this, read)
+            : engine.TryRead(family, key, this, read);
 
     private void HintDelete(RegionHandle region, ReadOnlySpan<byte> key, ReadOnlySpan<byte> end)
     {

@@ -12,6 +12,18 @@ namespace Kv.Store.Apply;
 
 internal sealed partial class GuardedWrite
 {
+    /// <summary>The sweeper collects the keys of a removal in their order.</summary>
+    private void BeginIfRemoval(CommandReader command)
+    {
+        CommandReader whole = command;
+        if (command.MutationCount > 1 && command.TryRead(out CommandMutation first)
+            && first.Kind is EntryCodec.Sweep or EntryCodec.EndLease)
+        {
+            var span = CommandSpan.Of(whole, _batch!.Writer!.Handle.Descriptor);
+            _batch.BeginNearbyReads(span.First.ToArray(), [.. span.Last, 0]);
+        }
+    }
+
     private void LookAtNewer(in CommandMutation mutation, uint index)
     {
         byte[] key = mutation.Key.ToArray();

@@ -79,17 +79,14 @@ internal sealed partial class GuardedWrite
         _valueBytes = 0;
         _revision = revision;
         _regionTime = regionTime;
-        uint index = command.FirstIndex;
-        while (command.TryRead(out CommandMutation mutation))
+        try
         {
-            if (mutation.Kind > MutationKind.SequenceReset)
-            {
-                LookAtNewer(mutation, index++);
-                continue;
-            }
-
-            Counts.Count(mutation.Kind);
-            Look(mutation, index++);
+            BeginIfRemoval(command);
+            LookAtAll(ref command);
+        }
+        finally
+        {
+            batch.EndNearbyReads();
         }
 
         if (_result.Outcome != WriteOutcome.Applied)
@@ -103,6 +100,22 @@ internal sealed partial class GuardedWrite
 
     /// <inheritdoc cref="StagedWrite.TryFind"/>
     public bool TryFindEffect(byte[] key, out byte[]? stored) => _staged.TryFind(key, out stored);
+
+    private void LookAtAll(scoped ref CommandReader command)
+    {
+        uint index = command.FirstIndex;
+        while (command.TryRead(out CommandMutation mutation))
+        {
+            if (mutation.Kind > MutationKind.SequenceReset)
+            {
+                LookAtNewer(mutation, index++);
+                continue;
+            }
+
+            Counts.Count(mutation.Kind);
+            Look(mutation, index++);
+        }
+    }
 
     private void Look(in CommandMutation mutation, uint index)
     {

@@ -1,7 +1,8 @@
-// Owns what has been written but is not in the engine yet, as a sorted map of our own, so that the conditions of later
-// writes see it (Apply law). The same over every engine.
+// Owns what has been written but is not in the engine yet, as a map of our own, so that the conditions of later writes
+// see it (Apply law). The same over every engine.
 //
 // Invariants: ranges do not touch each other; a row inside a range was written after the range was deleted.
+using System.Runtime.InteropServices;
 using Kv.Base;
 using Kv.Engine;
 
@@ -56,10 +57,24 @@ internal sealed class Overlay
 
     private sealed class Layer
     {
-        private readonly SortedSet<Row> _rows = new(RowOrder.Instance);
+        /// <summary>Clearing a table costs as much as its capacity, which most writes do not need.</summary>
+        private const int KeptCapacityMax = 4_096;
+
+        private readonly Dictionary<byte[], byte[]?> _rows = new(KeyOrder.Instance);
         private readonly SortedSet<DeletedRange> _ranges = new(RangeOrder.Instance);
 
-        public IEnumerable<Row> Rows => _rows;
+        /// <summary>The keys of the rows, from the first deleted range on: only ranges need them in order.</summary>
+        private SortedSet<byte[]>? _keys;
+
+        public IEnumerable<Row> Rows
+        {
+            get
+            {
+                Row[] rows = [.. _rows.Select(static row => new Row(row.Key, row.Value))];
+                rows.AsSpan().Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
+                return rows;
+            }
+        }
 
         public IEnumerable<DeletedRange> Ranges => _ranges;
 
@@ -69,27 +84,17 @@ internal sealed class Overlay
 
         public void Set(byte[] key, byte[]? value)
         {
-            var row = new Row(key, value);
-            if (!_rows.Add(row))
-            {
-                _rows.TryGetValue(row, out Row? earlier);
-                Remove(earlier!);
-                _rows.Add(row);
-            }
-
-            RowBytes += row.Bytes;
+            ref byte[]? held = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, key, out bool isKnown);
+            RowBytes += (isKnown ? 0 : key.Length) + (value?.Length ?? 0) - (held?.Length ?? 0);
+            held = value;
+            _keys?.Add(key);
         }
 
         public bool TryFind(byte[] key, out byte[]? value)
         {
-            if (_rows.Count > 0 && _rows.TryGetValue(new Row(key, null), out Row? row))
-            {
-                value = row.Value;
-                return true;
-            }
-
             value = null;
-            return LastStartingAtOrBelow(key) is { } range && key.AsSpan().SequenceCompareTo(range.End) < 0;
+            return (_rows.Count > 0 && _rows.TryGetValue(key, out value))
+                || (LastStartingAtOrBelow(key) is { } range && key.AsSpan().SequenceCompareTo(range.End) < 0);
         }
 
         public void DeleteRange(byte[] start, byte[] end)
@@ -120,6 +125,12 @@ internal sealed class Overlay
         public void Clear()
         {
             _rows.Clear();
+            if (_rows.Capacity > KeptCapacityMax)
+            {
+                _rows.TrimExcess();
+            }
+
+            _keys = null;
             _ranges.Clear();
             RowBytes = 0;
         }
@@ -127,25 +138,16 @@ internal sealed class Overlay
         private static byte[] Greater(byte[] one, byte[] other) =>
             one.AsSpan().SequenceCompareTo(other) > 0 ? one : other;
 
-        private void Remove(Row row)
-        {
-            _rows.Remove(row);
-            RowBytes -= row.Bytes;
-        }
-
         private void RemoveRows(byte[] start, byte[] end)
         {
-            if (_rows.Count == 0)
+            _keys ??= new SortedSet<byte[]>(_rows.Keys, KeyOrder.Instance);
+            foreach (byte[] key in _keys.GetViewBetween(start, end).ToArray())
             {
-                return;
-            }
-
-            var inside = new List<Row>(_rows.GetViewBetween(new Row(start, null), new Row(end, null)));
-            foreach (Row row in inside)
-            {
-                if (row.Key.AsSpan().SequenceCompareTo(end) < 0)
+                if (key.AsSpan().SequenceCompareTo(end) < 0)
                 {
-                    Remove(row);
+                    _keys.Remove(key);
+                    _rows.Remove(key, out byte[]? value);
+                    RowBytes -= key.Length + (value?.Length ?? 0);
                 }
             }
         }
@@ -155,19 +157,9 @@ internal sealed class Overlay
             : _ranges.GetViewBetween(new DeletedRange([], []), new DeletedRange(key, [])).Max;
     }
 
-    internal sealed record Row(byte[] Key, byte[]? Value)
-    {
-        public int Bytes => Key.Length + (Value?.Length ?? 0);
-    }
+    internal readonly record struct Row(byte[] Key, byte[]? Value);
 
     internal sealed record DeletedRange(byte[] Start, byte[] End);
-
-    private sealed class RowOrder : IComparer<Row>
-    {
-        public static readonly RowOrder Instance = new();
-
-        public int Compare(Row? x, Row? y) => KeyOrder.Instance.Compare(x!.Key, y!.Key);
-    }
 
     private sealed class RangeOrder : IComparer<DeletedRange>
     {

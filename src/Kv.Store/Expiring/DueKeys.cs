@@ -83,7 +83,9 @@ internal sealed class DueKeys(
     {
         bool checksValues = slice.DeleteCount == ExpirySlice.DeletesMax;
         read.Slice.DeleteCount = checksValues ? 0 : slice.DeleteCount;
-        using IEngineIterator rows = view.Iterate(ColumnFamily.Aux, slice.Start, schedule.EndOf(slice));
+        byte[] end = schedule.EndOf(slice);
+        using IEngineIterator rows = view.Iterate(ColumnFamily.Aux, slice.Start, end);
+        using var values = new NearbyReads(view, ColumnFamily.Data, slice.Start, end);
         for (rows.SeekToFirst(); rows.Valid && read.Slice.RowCount < rowsMax && HasRoom(costMax); rows.Next())
         {
             ReadOnlySpan<byte> record = rows.Value;
@@ -96,9 +98,11 @@ internal sealed class DueKeys(
             ulong due = DueOf(record);
             if (due <= _now)
             {
-                Judge(rows.Key.ToArray(), record, read);
+                byte[] key = rows.Key.ToArray();
+                ReadHeader(values, key);
+                Judge(key, record, read);
             }
-            else if (checksValues && AuxRecord.ReadExpiry(record) > 0 && !ReadHeader(rows.Key))
+            else if (checksValues && AuxRecord.ReadExpiry(record) > 0 && !ReadHeader(values, rows.Key.ToArray()))
             {
                 Remove(new DueValue(rows.Key.ToArray(), 0));
             }
@@ -123,7 +127,6 @@ internal sealed class DueKeys(
 
     private void Judge(byte[] key, ReadOnlySpan<byte> record, SliceRead read)
     {
-        ReadHeader(key);
         bool isLease = (_expiry & StoredValue.Lease) != 0;
         ulong end = AuxRecord.ReadExpiry(record);
         if (isLease && end <= _now)
@@ -174,11 +177,11 @@ internal sealed class DueKeys(
     }
 
     /// <summary>False = the key has no value.</summary>
-    private bool ReadHeader(ReadOnlySpan<byte> key)
+    private bool ReadHeader(NearbyReads values, byte[] key)
     {
         (_revision, _expiry) = (0, 0);
         Cost += DueKeyCost;
-        return view.TryRead(ColumnFamily.Data, key, this, static (stored, keys) =>
+        return values.TryRead(key, this, static (stored, keys) =>
         {
             keys._isLock = LockMarks.HasMark(StoredValue.Read(stored, out keys._revision, out keys._expiry));
             keys.Cost += stored.Length / BytesPerCost;
