@@ -126,6 +126,7 @@ internal static class CtlCommandLine
         root.Add(DeleteCommand.Build(runner));
         root.Add(DeleteRangeCommand.Build(runner));
         root.Add(ScanCommand.Build(runner));
+        root.Add(CountCommand.Build(runner));
         root.Add(ListCommand.Build(runner));
         root.Add(WatchCommand.Build(runner));
         root.Add(SequenceCommands.Build(runner));

@@ -8,7 +8,7 @@ internal static class RootHelp
     /// <summary>Commands that are not listed here come last.</summary>
     private static readonly (string Title, string Names)[] Groups =
     [
-        ("Keys", "put get exists getput add append delete delete-range scan watch txn lock sequence"),
+        ("Keys", "put get exists getput add append delete delete-range scan count watch txn lock sequence"),
         ("Files and backups", "import export backup archive restore standby"),
         ("Cluster", "cluster store region config quota upgrade unsafe"),
         ("Placement", "placement scheduler operator explain hot"),

@@ -11,68 +11,114 @@ public sealed class ReadAheadTests
     private const int RowCount = 2_000;
     private const int RowsPerPage = 10;
 
+    private static readonly PageRequest Whole = new(Key(0), Key(RowCount));
+
     private readonly ManualClock _clock = new();
     private readonly List<TaskCompletionSource> _inFlight = [];
+    private readonly List<int> _taken = [];
+    private int _pageCount;
     private int _roundTrips;
     private int _mostInFlight;
 
     /// <summary>Bounds may be outdated, or missing.</summary>
     [Theory]
-    [InlineData(RowsPerPage, 20)]
-    [InlineData(3, 40)]
-    [InlineData(25, 201)]
-    [InlineData(0, 201)]
-    public async Task Range_WithAnyBounds_GivesEachRowOnceAndInOrder(int rowsPerBound, int roundTripsMax)
+    [InlineData(RowsPerPage, false, 20)]
+    [InlineData(RowsPerPage, true, 20)]
+    [InlineData(3, false, 40)]
+    [InlineData(25, true, 201)]
+    [InlineData(0, false, 201)]
+    public async Task Range_WithAnyBounds_GivesEachRowOnceAndInOrder(int rowsPerBound, bool reverse, int roundTripsMax)
     {
-        Assert.Equal(Enumerable.Range(0, RowCount), await ReadAsync(rowsPerBound, roundTripMs: 50));
+        await ReadAsync(Whole with { Reverse = reverse }, rowsPerBound, roundTripMs: 50);
+
+        Assert.Equal(reverse ? Enumerable.Range(0, RowCount).Reverse() : Enumerable.Range(0, RowCount), _taken);
         Assert.InRange(_roundTrips, 1, roundTripsMax);
-        Assert.InRange(_mostInFlight, 1, 66);
+        Assert.InRange(_mostInFlight, 1, 130);
     }
 
     [Fact]
     public async Task NearStore_IsReadPageByPage()
     {
-        await ReadAsync(RowsPerPage, roundTripMs: 1);
+        await ReadAsync(Whole, RowsPerPage, roundTripMs: 1);
 
         Assert.Equal((1, RowCount / RowsPerPage), (_mostInFlight, _roundTrips));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50)]
+    public async Task Page_ThatFailsAhead_FailsTheRead_AfterAllRowsBeforeIt(int roundTripMs)
+    {
+        await Assert.ThrowsAsync<KvTimeoutException>(() => ReadAsync(Whole, RowsPerPage, roundTripMs, failsAt: 500));
+
+        Assert.Equal(Enumerable.Range(0, 500), _taken);
+    }
+
     [Fact]
-    public Task Page_ThatFailsAhead_FailsTheRead() =>
-        Assert.ThrowsAsync<KvTimeoutException>(() => ReadAsync(RowsPerPage, roundTripMs: 50, failsAt: 500));
+    public async Task Range_WithALimit_IsNotReadFarBeyondIt()
+    {
+        await ReadAsync(Whole with { RowsMax = 100 }, RowsPerPage, roundTripMs: 50);
+
+        Assert.Equal(Enumerable.Range(0, 100), _taken);
+        Assert.InRange(_pageCount, 10, 11);
+    }
+
+    [Fact]
+    public async Task Caller_ThatTakesNoFurtherPage_IsNotReadAheadBeyondTheWindow()
+    {
+        await ReadAsync(Whole, RowsPerPage, roundTripMs: 50, takenPagesMax: 2);
+
+        Assert.InRange(_pageCount, 3, 12);
+    }
 
     private static byte[] Key(int row) => [(byte)(row >> 8), (byte)row];
 
-    private static Page<int> Respond(PageRequest request, int rowsPerBound, int failsAt)
+    private Page<int[]> Respond(PageRequest request, int rowsPerBound, int failsAt)
     {
         int start = BinaryPrimitives.ReadInt16BigEndian(request.Start.Span);
         int end = BinaryPrimitives.ReadInt16BigEndian(request.End.Span);
+        byte[] BoundAfter(int count) => Key(request.Reverse ? end - count : start + count);
+        ReadOnlyMemory<byte>? NextAfter(int count) =>
+            count < end - start ? BoundAfter(count) : default(ReadOnlyMemory<byte>?);
+        int rowsMax = (int)Math.Min(end - start, request.RowsMax);
         if (request.PlansPages)
         {
+            int planned = rowsPerBound == 0 ? rowsMax : Math.Min(rowsMax, 32 * rowsPerBound);
             IEnumerable<PageBound> bounds = Enumerable.Range(1, 32)
-                .Select(i => start + (i * rowsPerBound))
-                .Where(row => row > start && row < end)
-                .Select(static row => new PageBound { EndKey = ByteString.CopyFrom(Key(row)), Bytes = 128 * 1024 });
-            return new Page<int>([start], null, [.. bounds]);
+                .Select(page => page * rowsPerBound)
+                .Where(count => count > 0 && count <= planned && count < end - start)
+                .Select(count => new PageBound { EndKey = ByteString.CopyFrom(BoundAfter(count)), Bytes = 128 * 1024 });
+            return new Page<int[]>([], planned, NextAfter(planned), [.. bounds]);
         }
 
-        int next = start == failsAt ? throw new KvTimeoutException("no page") : Math.Min(end, start + RowsPerPage);
-        ReadOnlyMemory<byte>? rest = next < end ? Key(next) : default(ReadOnlyMemory<byte>?);
-        return new Page<int>([.. Enumerable.Range(start, next - start)], rest, []);
+        _pageCount++;
+        int rowCount = start == failsAt ? throw new KvTimeoutException("no page") : Math.Min(rowsMax, RowsPerPage);
+        int[] rows = [.. Enumerable.Range(0, rowCount).Select(row => request.Reverse ? end - 1 - row : start + row)];
+        return new Page<int[]>(rows, rowCount, NextAfter(rowCount), []);
     }
 
     /// <summary>Without a synchronization context, a response runs the reader until it waits again.</summary>
-    private Task<List<int>> ReadAsync(int rowsPerBound, int roundTripMs, int failsAt = -1) => Task.Run(() =>
+    private Task ReadAsync(
+        PageRequest range, int rowsPerBound, int roundTripMs, int failsAt = -1, int takenPagesMax = int.MaxValue) =>
+        Task.Run(() => Drive(TakeAsync(range, rowsPerBound, failsAt, takenPagesMax), roundTripMs));
+
+    private async Task TakeAsync(PageRequest range, int rowsPerBound, int failsAt, int takenPagesMax)
     {
-        async ValueTask<Page<int>> ReadPageAsync(PageRequest request)
+        await foreach (int[] rows in new ReadAhead(_clock).ReadAsync(range, ReadPageAsync).Take(takenPagesMax))
+        {
+            _taken.AddRange(rows);
+        }
+
+        async ValueTask<Page<int[]>> ReadPageAsync(PageRequest request)
         {
             _inFlight.Add(new TaskCompletionSource());
             await _inFlight[^1].Task;
             return Respond(request, rowsPerBound, failsAt);
         }
+    }
 
-        Task<List<int>> reading = new ReadAhead(_clock).ReadAsync(Key(0), Key(RowCount), ReadPageAsync)
-            .SelectMany(static rows => rows).ToListAsync().AsTask();
+    private Task Drive(Task reading, int roundTripMs)
+    {
         for (; _inFlight.Count > 0; _roundTrips++)
         {
             List<TaskCompletionSource> due = [.. _inFlight];
@@ -83,5 +129,5 @@ public sealed class ReadAheadTests
         }
 
         return reading;
-    });
+    }
 }

@@ -133,14 +133,16 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "Get" => Keys.Select(key => (With(("key", B(key))), Reads(key))),
             "Put" or "Delete" => Keys.Select(key => (With(("key", B(key))), Has(user, AccessRight.Write, key))),
             "MultiGet" => Keys.Select(key => (With(("keys", new[] { B("a"), B(key) })), Reads("a") && Reads(key))),
-            "Write" or "Transact" => Writes(user).Select(one => (With(("mutations", one.All)), one.Allowed)),
+            "Write" or "Transact" or "MultiWrite" =>
+                Writes(user).Select(one => (With(("mutations", one.All)), one.Allowed)),
             "Multiplex" =>
                 from one in CasesOf(GetRequest.Descriptor, user).Concat(CasesOf(WriteRequest.Descriptor, user))
                 let call = one.Message is GetRequest get
                     ? new MultiplexedCall { Get = get }
                     : new MultiplexedCall { Write = (WriteRequest)one.Message }
                 select (With(("calls", new[] { call })), one.Allowed),
-            "Scan" or "Watch" or "ViewPage" => Ranges.Select(at => (With(("start_key", B(at.A)), ("end_key", B(at.B))),
+            "Scan" or "Count" or "Watch" or "ViewPage" => Ranges.Select(at => (
+                With(("start_key", B(at.A)), ("end_key", B(at.B))),
                 Has(user, AccessRight.Read, at) && (type.Name[0] != 'V' || Has(user, AccessRight.View)))),
             "Changes" => Ranges.Select(at => (
                 With(("steps", new[] { new RevisionStep { StartKey = B(at.A) } }), ("end_key", B(at.B))),
@@ -232,7 +234,11 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
             "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
             "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
-            "watch" =>
+            "multi_put" or "multi_delete" =>
+                from key in Keys
+                let values = route.Operation == "multi_put" ? ",'values':['','']" : ""
+                select ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']{values}}}", Writes("a") && Writes(key)),
+            "watch" or "scan_stream" or "count" =>
                 Ranges.Select(at => ($"start={Url(at.A)}&end={Url(at.B)}", "", Has(user, AccessRight.Read, at))),
             "delete_range" =>
                 from at in Ranges

@@ -136,6 +136,10 @@ public abstract class DelegatingKvClient : IKvClient
         Inner.ScanAsync(options, cancellationToken);
 
     /// <inheritdoc/>
+    public virtual ValueTask<long> CountAsync(KvRange range, CancellationToken cancellationToken = default) =>
+        Inner.CountAsync(range, cancellationToken);
+
+    /// <inheritdoc/>
     public virtual ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
         KvRange range = default, CancellationToken cancellationToken = default) =>
         Inner.RegionsAsync(range, cancellationToken);

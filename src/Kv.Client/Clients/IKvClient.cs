@@ -266,9 +266,9 @@ public interface IKvClient
     ValueTask<long> ResetSequenceAsync(KvBytes key, long next = 0, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Scans a key range in order, fetching pages as the caller iterates. Every key that exists throughout the scan is
-    /// returned exactly once. Each page is a linearizable read with its own timeout; the scan as a whole is not a
-    /// snapshot.
+    /// Scans a key range in order. Every key that exists throughout the scan is returned exactly once. Each page is a
+    /// linearizable read with its own timeout; the scan as a whole is not a snapshot. A long scan reads pages ahead of
+    /// its caller.
     /// </summary>
     /// <param name="options">The range, direction and limit; null = all keys.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -276,6 +276,16 @@ public interface IKvClient
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Counts the keys of a range in the stores, several regions at a time. Every key that exists throughout the call
+    /// counts exactly once. Like a scan, it is not a snapshot, and each page has its own timeout.
+    /// </summary>
+    /// <param name="range">The range, such as <see cref="KvRange.Prefix"/> or <see cref="KvRange.All"/>.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The number of keys.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
+    ValueTask<long> CountAsync(KvRange range, CancellationToken cancellationToken = default);
 
     /// <summary>Lists the regions that overlap a key range, as placement knows them.</summary>
     /// <param name="range">The key range; the default is all keys.</param>

@@ -10,7 +10,14 @@ public sealed partial class KvClient
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default) =>
-        ScanPages.ReadAsync(this, options ?? new ScanOptions(), cancellationToken);
+        ScanPages.ReadRowsAsync(this, options ?? new ScanOptions(), cancellationToken);
+
+    /// <inheritdoc/>
+    public async ValueTask<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
+    {
+        var count = new RangeCount(page => RunAsync(page, cancellationToken));
+        return (await count.RunAsync(range.Start.ToArray(), range.End.ToArray()).ConfigureAwait(false)).Count;
+    }
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(

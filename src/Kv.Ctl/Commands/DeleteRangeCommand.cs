@@ -11,9 +11,6 @@ namespace Kv.Ctl.Commands;
 
 internal static class DeleteRangeCommand
 {
-    /// <summary>A dry run counts no further: whoever deletes so many keys wants to know that, not how many.</summary>
-    private const int KeysCountedMax = 100_000;
-
     public static Command Build(CommandRunner runner)
     {
         var range = new RangeOptions { RejectsEmpty = true };
@@ -63,7 +60,10 @@ internal static class DeleteRangeCommand
             await using IKvData data = await context.OpenDataAsync(cancellationToken);
             if (context.Parsed.GetValue(dryRun))
             {
-                context.Print(await CountAsync(data, wanted, cancellationToken));
+                long keys = await data.CountAsync(wanted, cancellationToken);
+                context.Print(new Report()
+                    .Fact("deleted", "done", Cell.Of(false))
+                    .Fact("keys in the range", "keys", Cell.Of((ulong)keys)));
                 return ExitCode.Success;
             }
 
@@ -108,20 +108,5 @@ internal static class DeleteRangeCommand
         {
             context.Warn($"{denied.Message}; only a user with that right can undo this delete");
         }
-    }
-
-    private static async Task<Report> CountAsync(IKvData data, ScanRange range, CancellationToken cancellationToken)
-    {
-        ulong keys = 0;
-        ScanRange counted = range with { KeysOnly = true, Limit = KeysCountedMax + 1 };
-        await foreach (KeyValueRow _ in data.ScanAsync(counted, cancellationToken))
-        {
-            keys++;
-        }
-
-        return new Report()
-            .Fact("deleted", "done", Cell.Of(false))
-            .Fact("keys in the range", "keys", Cell.Of(Math.Min(keys, KeysCountedMax)))
-            .Fact("and more", "more", Cell.Of(keys > KeysCountedMax));
     }
 }

@@ -16,6 +16,11 @@ internal static class ScanCommand
 
     private const long TableRowsDefault = 100;
 
+    /// <summary>The capacity of a pipe.</summary>
+    private const int BufferBytes = 64 * 1024;
+
+    private static readonly byte[] LineEnd = Encoding.UTF8.GetBytes(Environment.NewLine);
+
     public static Command Build(CommandRunner runner)
     {
         var range = new RangeOptions();
@@ -99,24 +104,52 @@ internal static class ScanCommand
         return $"{start} {end}".Trim();
     }
 
+    /// <summary>The lines before a failure are printed too.</summary>
     private static async Task PrintLinesAsync(
         CommandContext context, ScanRange range, IAsyncEnumerable<KeyValueRow> rows)
     {
-        var line = new ArrayBufferWriter<byte>();
-        await foreach (KeyValueRow row in rows)
+        var lines = new ArrayBufferWriter<byte>(2 * BufferBytes);
+        int flushBytes = context.Environment.IsOutputTerminal ? 0 : BufferBytes;
+        await context.Environment.Output.FlushAsync();
+        try
         {
-            if (context.Format == OutputFormat.Json)
+            await foreach (KeyValueRow row in rows)
             {
-                line.ResetWrittenCount();
-                RowJson.Write(line, new KeyValueRow(row.Key, row.Value) { IsAbsent = range.KeysOnly });
-                await context.Environment.Output.WriteAsync(Encoding.UTF8.GetString(line.WrittenSpan));
-            }
-            else
-            {
-                string key = ByteText.Format(row.Key.Span);
-                await context.Environment.Output.WriteLineAsync(
-                    range.KeysOnly ? key : $"{key}\t{ByteText.Format(row.Value.Span)}");
+                WriteLine(lines, row, range.KeysOnly, context.Format);
+                if (lines.WrittenCount >= flushBytes)
+                {
+                    Flush();
+                }
             }
         }
+        finally
+        {
+            Flush();
+        }
+
+        void Flush()
+        {
+            ReadOnlyMemory<byte> written = lines.WrittenMemory;
+            lines.ResetWrittenCount();
+            context.Environment.OutputBytes.Write(written.Span);
+        }
+    }
+
+    private static void WriteLine(IBufferWriter<byte> lines, in KeyValueRow row, bool keysOnly, OutputFormat format)
+    {
+        if (format == OutputFormat.Json)
+        {
+            RowJson.Write(lines, new KeyValueRow(row.Key, row.Value) { IsAbsent = keysOnly });
+            return;
+        }
+
+        ByteText.Write(lines, row.Key.Span, TextCarrier.Line);
+        if (!keysOnly)
+        {
+            lines.Write("\t"u8);
+            ByteText.Write(lines, row.Value.Span, TextCarrier.Line);
+        }
+
+        lines.Write(LineEnd);
     }
 }

@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Client.Core;
+using Kv.Protocol.Scans;
 using Kv.Recovery.Backup;
 using Kv.Recovery.Data;
 using Kv.Recovery.Transfer;
@@ -111,17 +113,12 @@ internal sealed class ClientData : IKvData
         ReadOnlyMemory<byte> key, long next, CancellationToken cancellationToken) =>
         _client.ResetSequenceAsync(key, next, cancellationToken);
 
-    public IAsyncEnumerable<KeyValueRow> ScanAsync(ScanRange range, CancellationToken cancellationToken)
+    public async IAsyncEnumerable<KeyValueRow> ScanAsync(
+        ScanRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (range.IsEmpty)
         {
-            return AsyncEnumerable.Empty<KeyValueRow>();
-        }
-
-        if (range is { ReadsAhead: true, Reverse: false, KeysOnly: false, Limit: 0 })
-        {
-            return Kv.Client.Core.ScanPages.ReadAheadAsync(
-                _client, new KvRange(range.Start, range.End), ToRow, cancellationToken);
+            yield break;
         }
 
         var options = new ScanOptions
@@ -132,8 +129,20 @@ internal sealed class ClientData : IKvData
             KeysOnly = range.KeysOnly,
             Limit = range.Limit == 0 ? null : range.Limit,
         };
-        return _client.ScanAsync(options, cancellationToken).Select(ToRow);
+        await foreach (ScannedPage page in ScanPages.ReadAsync(_client, options, cancellationToken))
+        {
+            foreach (ScanRow row in page.Rows)
+            {
+                yield return new KeyValueRow(row.Key, row.Value)
+                {
+                    Expires = page.ReadAt + Results.ToTimeToLive(row.TtlMs),
+                };
+            }
+        }
     }
+
+    public ValueTask<long> CountAsync(ScanRange range, CancellationToken cancellationToken) =>
+        range.IsEmpty ? default : _client.CountAsync(new KvRange(range.Start, range.End), cancellationToken);
 
     public async Task<IRowSource> OpenViewAsync(
         ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken) =>
@@ -153,7 +162,4 @@ internal sealed class ClientData : IKvData
         RegionBounds.FindAsync(_client, new KvRange(range.Start, range.End), cancellationToken);
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
-
-    private KeyValueRow ToRow(KeyValueEntry entry) =>
-        new(entry.Key, entry.Value) { Expires = entry.TimeToLive is { } left ? Now + left : null };
 }

@@ -112,8 +112,11 @@ internal sealed record Cell(string Table, string Plain, Action<Utf8JsonWriter> W
     public static Cell Data(ReadOnlyMemory<byte> bytes)
     {
         string line = ByteText.Format(bytes.Span);
-        string itself = ByteText.FormatItself(bytes.Span, out string? encoding);
-        return new Cell(line, line, json => json.WriteStringValue(itself)) { Encoding = encoding };
+        string? encoding = ByteText.JsonEncodingOf(bytes.Span);
+        return new Cell(line, line, json => json.WriteStringValue(ByteText.InJson(bytes.Span, encoding)))
+        {
+            Encoding = encoding,
+        };
     }
 
     /// <summary>Not known, or does not apply.</summary>

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using Kv.Protocol;
 
 namespace Kv.Ctl.Transfer;
@@ -25,6 +26,12 @@ internal static class BoundedText
         Fits(reader.ValueSpan.Length) || Fits(UnescapedLengthOf(reader.ValueSpan))
             ? reader.GetString()!
             : throw TooLong();
+
+    /// <summary>The same in UTF-8. A string without escapes is only copied.</summary>
+    public static byte[] Utf8Of(ref Utf8JsonReader reader) =>
+        !reader.ValueIsEscaped && Fits(reader.ValueSpan.Length) && Utf8.IsValid(reader.ValueSpan)
+            ? reader.ValueSpan.ToArray()
+            : StrictUtf8.GetBytes(Of(ref reader));
 
     public static FormatException TooLong() =>
         new($"it has a text that is longer than the longest value, which has {Limits.ValueBytesCeiling} bytes");

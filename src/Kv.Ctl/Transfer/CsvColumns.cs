@@ -107,7 +107,7 @@ internal sealed class CsvColumns
 
     /// <summary>Whether a line would give a key and a value, if it stood below the header.</summary>
     public bool FitsRow(string line) =>
-        Read(Encoding.UTF8.GetBytes(line), out _) is { Key.Text.Length: > 0, Value.Text.Length: > 0 };
+        Read(Encoding.UTF8.GetBytes(line), out _) is { Key.Utf8.Length: > 0, Value.Utf8.Length: > 0 };
 
     private string? WhyBad(List<string?> fields)
     {

@@ -16,7 +16,8 @@ internal sealed class ExportRunner
     /// <summary>A page of rows is handed on when it has this much.</summary>
     private const int PageBytes = 256 * 1024;
 
-    private const int PageRowsMax = 1024;
+    /// <summary>The list of a page stays below the size of a large object.</summary>
+    private const int PageRowsMax = 512;
 
     /// <summary>Pages waiting for each part; with the concurrency this bounds memory.</summary>
     private const int PagesPerPartMax = 4;
@@ -24,6 +25,7 @@ internal sealed class ExportRunner
     private readonly IRowSource _rows;
     private readonly int _concurrency;
     private readonly TransferCounters _counters;
+    private readonly ArrayBufferWriter<byte> _lines = new();
     private long _reservedCount;
 
     public ExportRunner(IRowSource rows, int concurrency, TransferCounters counters)
@@ -134,16 +136,15 @@ internal sealed class ExportRunner
 
     private async ValueTask WritePageAsync(List<KeyValueRow> page, Stream output, CancellationToken cancellationToken)
     {
-        var lines = new ArrayBufferWriter<byte>(PageBytes);
+        _lines.ResetWrittenCount();
+        int bytes = 0;
         foreach (KeyValueRow row in page)
         {
-            RowJson.Write(lines, row);
+            RowJson.Write(_lines, row);
+            bytes += row.Key.Length + row.Value.Length;
         }
 
-        await output.WriteAsync(lines.WrittenMemory, cancellationToken);
-        foreach (KeyValueRow row in page)
-        {
-            _counters.AddRow(row.Key.Length + row.Value.Length);
-        }
+        await output.WriteAsync(_lines.WrittenMemory, cancellationToken);
+        _counters.AddRows(page.Count, bytes);
     }
 }

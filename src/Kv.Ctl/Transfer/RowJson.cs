@@ -37,6 +37,7 @@ internal static class RowJson
     private static readonly JsonWriterOptions WriterOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
     };
 
     /// <summary>Writes the row as exports have it, and a line end.</summary>
@@ -80,7 +81,8 @@ internal static class RowJson
     /// <summary>Writes a property that holds the bytes, and one that says how where that is not plain.</summary>
     public static void WriteItself(Utf8JsonWriter json, string name, ReadOnlySpan<byte> bytes)
     {
-        json.WriteString(name, ByteText.FormatItself(bytes, out string? encoding));
+        string? encoding = ByteText.JsonEncodingOf(bytes);
+        json.WriteString(name, ByteText.InJson(bytes, encoding));
         if (encoding is not null)
         {
             json.WriteString(name + EncodingSuffix, encoding);
@@ -146,8 +148,8 @@ internal static class RowJson
     private static string? ReadOwn(ref Utf8JsonReader reader, out RowText row)
     {
         row = default;
-        string? key = null;
-        string? value = null;
+        byte[]? key = null;
+        byte[]? value = null;
         string? keyEncoding = null;
         string? valueEncoding = null;
         string? expires = null;
@@ -157,7 +159,9 @@ internal static class RowJson
         bool hasFlags = false;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            string name = BoundedText.Of(ref reader);
+            string name = reader.ValueTextEquals("key"u8) ? "key"
+                : reader.ValueTextEquals("value"u8) ? "value"
+                : BoundedText.Of(ref reader);
             reader.Read();
             if (name == "flags" && reader.TokenType == JsonTokenType.Number)
             {
@@ -206,7 +210,7 @@ internal static class RowJson
 
         // 'consul kv export' alone has flags.
         bool isOfConsul = hasFlags && valueEncoding is null;
-        row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding) { IsBase64InDump = isOfConsul })
+        row = new RowText(new(key, keyEncoding), new(value ?? [], valueEncoding) { IsBase64InDump = isOfConsul })
         {
             Source = isOfConsul ? RowSource.Consul : RowSource.Unknown,
             Sequence = sequence,
@@ -267,17 +271,20 @@ internal static class RowJson
 
     private static string? Take(ref Utf8JsonReader reader, string name, ref string? text)
     {
-        if (reader.TokenType != JsonTokenType.String)
-        {
-            return $"\"{name}\" is not a string";
-        }
-
-        if (text is not null)
-        {
-            return $"it has \"{name}\" twice";
-        }
-
-        text = BoundedText.Of(ref reader);
-        return null;
+        string? error = WhyNotTaken(reader.TokenType, name, text);
+        text = error is null ? BoundedText.Of(ref reader) : text;
+        return error;
     }
+
+    private static string? Take(ref Utf8JsonReader reader, string name, ref byte[]? text)
+    {
+        string? error = WhyNotTaken(reader.TokenType, name, text);
+        text = error is null ? BoundedText.Utf8Of(ref reader) : text;
+        return error;
+    }
+
+    private static string? WhyNotTaken(JsonTokenType token, string name, object? earlier) =>
+        token != JsonTokenType.String ? $"\"{name}\" is not a string"
+        : earlier is not null ? $"it has \"{name}\" twice"
+        : null;
 }

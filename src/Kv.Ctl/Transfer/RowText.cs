@@ -74,23 +74,24 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
 }
 
 /// <summary>A string, and how the row says that its bytes are written; null = it does not say.</summary>
-internal readonly record struct StringWithEncoding(string Text, string? Encoding)
+internal readonly record struct StringWithEncoding(byte[] Utf8, string? Encoding)
 {
-    public bool IsAmbiguous => Encoding is null && ByteText.HasForm(Text);
+    public string Text => System.Text.Encoding.UTF8.GetString(Utf8);
+
+    public bool IsAmbiguous => Encoding is null && ByteText.HasForm(Utf8);
 
     /// <summary>Whether the store that the row comes from writes this string in base64.</summary>
     public bool IsBase64InDump { get; init; }
 
     public StringWithEncoding InDump() =>
-        new(Text, Encoding ?? (IsBase64InDump ? ByteText.Base64Encoding : ByteText.TextEncoding));
+        new(Utf8, Encoding ?? (IsBase64InDump ? ByteText.Base64Encoding : ByteText.TextEncoding));
 
     /// <summary>Throws <see cref="FormatException"/> with a one-line message when it is not written so.</summary>
     public byte[] ToBytes(Notation notation) => Encoding switch
     {
-        null => notation == Notation.Text ? ByteText.ToBytes(Text) : ByteText.Parse(Text),
-        ByteText.TextEncoding => ByteText.ToBytes(Text),
-        ByteText.HexEncoding => ByteText.Parse(
-            Text.StartsWith(ByteText.HexPrefix, StringComparison.Ordinal) ? Text : ByteText.HexPrefix + Text),
+        null => notation != Notation.Text && IsAmbiguous ? ByteText.Parse(Text) : Utf8,
+        ByteText.TextEncoding => Utf8,
+        ByteText.HexEncoding => ByteText.Parse(Utf8.AsSpan().StartsWith("0x"u8) ? Text : ByteText.HexPrefix + Text),
         ByteText.Base64Encoding => ByteText.Parse(ByteText.Base64Prefix + Text),
         _ => throw new FormatException(
             $"'{Encoding}' is not an encoding: {ByteText.TextEncoding}, {ByteText.HexEncoding} or "

@@ -8,7 +8,7 @@ internal sealed class ScannedRows(IKvData data, IReadOnlyList<byte[]> regionStar
     public IReadOnlyList<byte[]> RegionStarts => regionStarts;
 
     public IAsyncEnumerable<KeyValueRow> ReadAsync(ScanRange part, CancellationToken cancellationToken) =>
-        data.ScanAsync(part with { ReadsAhead = true }, cancellationToken);
+        data.ScanAsync(part, cancellationToken);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

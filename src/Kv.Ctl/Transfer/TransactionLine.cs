@@ -110,7 +110,7 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
     private static void RejectQuotes(string key, string line)
     {
         bool opens = key[0] is '"' or '\'';
-        if (ByteText.HasForm(key) || (!opens && key.Count('"') % 2 == 0))
+        if (ByteText.HasForm(System.Text.Encoding.UTF8.GetBytes(key)) || (!opens && key.Count('"') % 2 == 0))
         {
             return;
         }

@@ -71,6 +71,9 @@ internal interface IKvData : IAsyncDisposable
 
     IAsyncEnumerable<KeyValueRow> ScanAsync(ScanRange range, CancellationToken cancellationToken);
 
+    /// <summary>Counts the keys of the range; the rest of <paramref name="range"/> means nothing here.</summary>
+    ValueTask<long> CountAsync(ScanRange range, CancellationToken cancellationToken);
+
     /// <summary>Opens a view of a range, with its sequences. It stays open while the counters grow.</summary>
     Task<IRowSource> OpenViewAsync(
         ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken);

@@ -14,9 +14,6 @@ internal sealed record ScanRange(byte[] Start, byte[]? End)
 
     public bool KeysOnly { get; init; }
 
-    /// <summary>Several pages are in flight. Only for all rows of the range, with values and in key order.</summary>
-    public bool ReadsAhead { get; init; }
-
     /// <summary>Most rows; 0 is no limit.</summary>
     public long Limit { get; init; }
 

@@ -1,7 +1,8 @@
+using System.Buffers;
 using System.Buffers.Text;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Kv.Recovery.Text;
 
@@ -19,7 +20,7 @@ internal static class ByteText
     public const string Base64Prefix = "b64:";
     public const string TextPrefix = "text:";
 
-    /// <summary>How JSON for programs names what its strings are; see <see cref="FormatItself"/>.</summary>
+    /// <summary>How JSON for programs names what its strings are; see <see cref="JsonEncodingOf"/>.</summary>
     public const string TextEncoding = "text";
     public const string HexEncoding = "hex";
     public const string Base64Encoding = "base64";
@@ -46,10 +47,8 @@ internal static class ByteText
     }
 
     /// <summary>Whether <see cref="Parse"/> takes the text for one of the forms, and not for itself.</summary>
-    public static bool HasForm(string text) =>
-        text.StartsWith(HexPrefix, StringComparison.Ordinal)
-        || text.StartsWith(Base64Prefix, StringComparison.Ordinal)
-        || text.StartsWith(TextPrefix, StringComparison.Ordinal);
+    public static bool HasForm(ReadOnlySpan<byte> text) =>
+        text.StartsWith("0x"u8) || text.StartsWith("b64:"u8) || text.StartsWith("text:"u8);
 
     /// <summary>The text itself in UTF-8, whatever it looks like.</summary>
     public static byte[] ToBytes(string text)
@@ -68,27 +67,40 @@ internal static class ByteText
     /// <summary>The most readable form of <paramref name="bytes"/> that reads back as exactly them.</summary>
     public static string Format(ReadOnlySpan<byte> bytes, TextCarrier carrier = TextCarrier.Line)
     {
-        if (!TryDecode(bytes, out string? text) || !IsReadable(text, carrier))
+        var text = new ArrayBufferWriter<byte>(bytes.Length + TextPrefix.Length);
+        Write(text, bytes, carrier);
+        return Encoding.UTF8.GetString(text.WrittenSpan);
+    }
+
+    /// <summary>Writes what <see cref="Format"/> returns, in UTF-8.</summary>
+    public static void Write(IBufferWriter<byte> output, ReadOnlySpan<byte> bytes, TextCarrier carrier)
+    {
+        if (!IsReadable(bytes, carrier))
         {
-            return HexPrefix + Convert.ToHexStringLower(bytes);
+            output.Write(ToHex(bytes));
+            return;
         }
 
-        return NeedsPrefix(text) ? TextPrefix + text : text;
+        output.Write(NeedsPrefix(bytes) ? "text:"u8 : []);
+        output.Write(bytes);
     }
 
     /// <summary>
-    /// The string that JSON for programs has: text is itself, other bytes are <c>0x…</c>. Where the string alone could
-    /// be either, <paramref name="encoding"/> says which; else it is null.
+    /// In JSON for programs, text is itself, and other bytes are <c>0x…</c>. Where the string alone could be either,
+    /// this says which; else it is null.
     /// </summary>
-    public static string FormatItself(ReadOnlySpan<byte> bytes, out string? encoding)
-    {
-        if (!TryDecode(bytes, out string? text) || !IsReadable(text, TextCarrier.Json))
-        {
-            encoding = HexEncoding;
-            return HexPrefix + Convert.ToHexStringLower(bytes);
-        }
+    public static string? JsonEncodingOf(ReadOnlySpan<byte> bytes) =>
+        !IsReadable(bytes, TextCarrier.Json) ? HexEncoding : HasForm(bytes) ? TextEncoding : null;
 
-        encoding = HasForm(text) ? TextEncoding : null;
+    /// <summary>The string that JSON for programs has for the bytes, in UTF-8.</summary>
+    public static ReadOnlySpan<byte> InJson(ReadOnlySpan<byte> bytes, string? encoding) =>
+        encoding == HexEncoding ? ToHex(bytes) : bytes;
+
+    private static byte[] ToHex(ReadOnlySpan<byte> bytes)
+    {
+        byte[] text = GC.AllocateUninitializedArray<byte>(HexPrefix.Length + (2 * bytes.Length));
+        "0x"u8.CopyTo(text);
+        Convert.TryToHexStringLower(bytes, text.AsSpan(HexPrefix.Length), out _);
         return text;
     }
 
@@ -121,39 +133,24 @@ internal static class ByteText
         return bytes[..length];
     }
 
-    private static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out string? text)
+    private static bool IsReadable(ReadOnlySpan<byte> bytes, TextCarrier carrier) => carrier switch
     {
-        try
-        {
-            text = StrictUtf8.GetString(bytes);
-            return true;
-        }
-        catch (DecoderFallbackException)
-        {
-            text = null;
-            return false;
-        }
-    }
+        TextCarrier.Json => !bytes.Contains((byte)0) && Utf8.IsValid(bytes),
+        TextCarrier.Line => bytes is not [.., (byte)' '] && IsVisible(bytes),
+        _ => throw new ArgumentOutOfRangeException(nameof(carrier)),
+    };
 
-    private static bool IsReadable(string text, TextCarrier carrier)
+    private static bool IsVisible(ReadOnlySpan<byte> text)
     {
-        if (carrier == TextCarrier.Line && text.EndsWith(' '))
+        while (text.IndexOfAnyExceptInRange((byte)' ', (byte)'~') is >= 0 and int at)
         {
-            return false;
-        }
-
-        foreach (Rune rune in text.EnumerateRunes())
-        {
-            bool readable = carrier switch
-            {
-                TextCarrier.Json => rune.Value != 0,
-                TextCarrier.Line => IsVisible(rune),
-                _ => throw new ArgumentOutOfRangeException(nameof(carrier)),
-            };
-            if (!readable)
+            if (Rune.DecodeFromUtf8(text[at..], out Rune rune, out int length) != OperationStatus.Done
+                || !IsVisible(rune))
             {
                 return false;
             }
+
+            text = text[(at + length)..];
         }
 
         return true;
@@ -170,15 +167,21 @@ internal static class ByteText
         _ => true,
     };
 
-    private static bool NeedsPrefix(string text) =>
-        text.Length == 0
-        || (text[0] == '-' && !IsNegativeNumber(text))
-        || char.IsWhiteSpace(text[0])
-        || char.IsWhiteSpace(text[^1])
-        || HasForm(text);
+    /// <summary>The text is valid UTF-8.</summary>
+    private static bool NeedsPrefix(ReadOnlySpan<byte> text)
+    {
+        Rune.DecodeFromUtf8(text, out Rune first, out _);
+        Rune.DecodeLastFromUtf8(text, out Rune last, out _);
+        return text.IsEmpty
+            || (text[0] == '-' && !IsNegativeNumber(text))
+            || Rune.IsWhiteSpace(first)
+            || Rune.IsWhiteSpace(last)
+            || HasForm(text);
+    }
 
     /// <summary>No option begins with a digit, so a command line takes such a text as it is.</summary>
-    private static bool IsNegativeNumber(string text) => text is ['-', >= '0' and <= '9', ..]
+    private static bool IsNegativeNumber(ReadOnlySpan<byte> text) =>
+        text is [(byte)'-', >= (byte)'0' and <= (byte)'9', ..]
         && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _);
 
     private static string Shorten(string text) => text.Length <= 40 ? text : text[..40] + "…";

@@ -13,7 +13,7 @@ internal static class CallRights
         ("kv.v1.Kv", "Get" or "MultiGet" or "Put" or "Delete" or "Write" or "Scan" or "Transact" or "Watch" or "Routes"
             or "WatchRoutes" or "Pipeline") => null,
         ("kv.v1.Gateway", "Get" or "MultiGet" or "Put" or "Delete" or "Write" or "Scan" or "Transact" or "Watch"
-            or "Multiplex") => null,
+            or "Multiplex" or "ScanStream" or "Count" or "MultiWrite") => null,
         ("kv.v1.Admin", "ClusterStatus" or "StoreList" or "RegionList" or "RegionShow" or "OperatorList" or "GetRules"
             or "SchedulerList" or "ConfigShow" or "Explain" or "HotRegions" or "UnsafeSurvey" or "Diagnose")
             or ("kv.v1.Access", "GetPolicy") => AccessRight.Monitor,

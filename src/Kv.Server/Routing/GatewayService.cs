@@ -17,8 +17,27 @@ internal sealed class GatewayService(Router router) : Gateway.GatewayBase
     public override Task<MultiGetResponse> MultiGet(MultiGetRequest request, ServerCallContext context) =>
         RunAsync("multi_get", request.Context, context, call => call.MultiGetAsync(request));
 
-    public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
-        RunAsync("scan", request.Context, context, call => call.ScanAsync(request));
+    public override async Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
+        (await RunAsync("scan", request.Context, context, call => call.ScanAsync(request))).ToMessage();
+
+    public override Task ScanStream(
+        ScanRequest request, IServerStreamWriter<ScanResponse> responseStream, ServerCallContext context) =>
+        RunAsync("scan_stream", request.Context, context, async call =>
+        {
+            call.TimeoutMs = Math.Min(call.TimeoutMs, RoutedCall.TimeoutMsDefault);
+            await call.StreamAsync(request, request.Limit == 0 ? long.MaxValue : request.Limit, page =>
+            {
+                Task sending = responseStream.WriteAsync(page.ToMessage(), context.CancellationToken);
+                return call.Port.AwaitClientAsync(new ValueTask(sending)).AsTask();
+            });
+            return true;
+        });
+
+    public override Task<CountResponse> Count(CountRequest request, ServerCallContext context) =>
+        RunAsync("count", routing: null, context, call => call.CountAsync(request));
+
+    public override Task<MultiWriteResponse> MultiWrite(MultiWriteRequest request, ServerCallContext context) =>
+        RunAsync("multi_write", routing: null, context, call => call.MultiWriteAsync(request.Mutations));
 
     public override Task<WriteResponse> Put(PutRequest request, ServerCallContext context) => WriteAsync(
         "put", (object?)request.Context ?? request.Identity, context,

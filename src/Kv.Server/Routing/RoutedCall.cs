@@ -76,6 +76,8 @@ internal sealed class RoutedCall(
         }
     }
 
+    public bool IsOverdue => LeftMs == 1;
+
     public TimeProvider Clock => router.Clock;
 
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
@@ -86,7 +88,7 @@ internal sealed class RoutedCall(
         _ => throw GatewayException.Invalid($"an idempotency key has 1 to {KeyCharsMax} characters"),
     };
 
-    /// <summary>The time that a call has waited for a lock does not count.</summary>
+    /// <summary>The time that a call has waited for a lock, or taken for earlier pages, does not count.</summary>
     public void RestartTimeout() => _timedFrom = router.Clock.GetTimestamp();
 
     public async ValueTask AdmitAsync(Request request)
@@ -221,7 +223,7 @@ internal sealed class RoutedCall(
 
     public void Dispose()
     {
-        if (operation != "watch")
+        if (operation is not ("watch" or "scan_stream"))
         {
             router.Metrics.OnEnd(protocol, operation, router.Clock.GetElapsedTime(_began));
         }

@@ -52,7 +52,7 @@ internal sealed partial class RoutedLockQueue(RoutedCall call, ByteString name, 
     /// <summary>The last ticket before its own, or of all; null = there is none.</summary>
     public async Task<ByteString?> FindBeforeAsync()
     {
-        ScanResponse page = await call.ScanAsync(new ScanRequest
+        RoutedPage page = await call.ScanAsync(new ScanRequest
         {
             StartKey = AfterName(LockProtocol.SearchStart(_found)),
             EndKey = _ticket ?? AfterName(LockProtocol.QueueEnd),
@@ -60,7 +60,7 @@ internal sealed partial class RoutedLockQueue(RoutedCall call, ByteString name, 
             KeysOnly = true,
             Limit = 1,
         });
-        ByteString? before = page.Rows.FirstOrDefault()?.Key;
+        ByteString? before = page.ToMessage().Rows.FirstOrDefault()?.Key;
         _found = before is null ? 0 : LockProtocol.NumberOf(before.Span, name.Length);
         return before;
     }

@@ -9,8 +9,6 @@ namespace Kv.Server.Routing;
 internal static class RoutedReads
 {
     private const int ValueBytesMax = 2 << 20;
-    private const uint PageBytesMax = 1 << 20;
-    private const uint PageRowsMax = 10_000;
 
     public static async ValueTask<Response> GetAsync(this RoutedCall call, Request get)
     {
@@ -42,51 +40,13 @@ internal static class RoutedReads
         }
     }
 
-    /// <summary>A page that is not the last has at least one row.</summary>
-    public static async ValueTask<ScanResponse> ScanAsync(this RoutedCall call, ScanRequest asked)
-    {
-        await call.AdmitAsync(new Request { Scan = asked });
-        long rows = asked.Limit is 0 or > PageRowsMax ? PageRowsMax : asked.Limit;
-        long bytes = asked.BytesMax is 0 or > PageBytesMax ? PageBytesMax : asked.BytesMax;
-        (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = (asked.StartKey.Memory, asked.EndKey.Memory);
-        var response = new ScanResponse { More = true };
-        while (response.More && rows > 0 && bytes > 0 && (response.Rows.Count == 0 || call.LeftMs > call.TimeoutMs / 2))
-        {
-            var page = new ScanPageOperation
-            {
-                Start = start,
-                End = end,
-                Reverse = asked.Reverse,
-                KeysOnly = asked.KeysOnly,
-                Delimiter = asked.Delimiter.Memory,
-                PrefixBytes = asked.PrefixBytes,
-                Mode = asked.Mode == ReadMode.ReadIndex ? KvReadMode.ReadIndex : KvReadMode.Lease,
-                Limit = (uint)rows,
-                BytesMax = (uint)bytes,
-                TimeoutMs = call.LeftMs,
-            };
-            if (!await TryRunAsync(call, page, mayReadLess: response.Rows.Count > 0))
-            {
-                break;
-            }
-
-            response.Rows.Add(page.Rows);
-            rows -= page.Rows.Count;
-            bytes -= page.Rows.Sum(static row => row.CalculateSize());
-            (start, end, response.More) = (page.Start, page.End, !page.Finished);
-        }
-
-        response.NextKey = response.More ? ByteString.CopyFrom((asked.Reverse ? end : start).Span) : ByteString.Empty;
-        return call.Charge(response);
-    }
-
     /// <summary>Null = the key is absent.</summary>
     public static KeyValue? RowOf(ByteString key, GetResult read) => read.Found
         ? new KeyValue { Key = key, Value = read.Value, Revision = read.Revision, TtlMs = read.TtlMs }
         : null;
 
     /// <summary>False = memory is short, and the call holds too much already to wait for more.</summary>
-    private static async ValueTask<bool> TryRunAsync(RoutedCall call, RegionOperation read, bool mayReadLess)
+    public static async ValueTask<bool> TryRunAsync(this RoutedCall call, RegionOperation read, bool mayReadLess)
     {
         try
         {

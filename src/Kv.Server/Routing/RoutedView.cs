@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
@@ -33,18 +34,18 @@ internal sealed class RoutedView(RoutedCall call, IReadOnlyList<ViewPart> parts)
             : (await call.RunAsync(opening)).Parts;
     }
 
-    /// <summary>A page that is not the last has at least one row.</summary>
-    public async Task<ScanResponse> ScanAsync(ScanRequest asked)
+    public async Task<RoutedPage> ScanAsync(ScanRequest asked)
     {
         KeyInterval range = new KeyInterval(asked.StartKey, asked.EndKey).And(Keys);
         if (range.IsEmpty)
         {
-            return new ScanResponse();
+            return RoutedPage.Empty;
         }
 
         await AdmitAsync(call, range);
         await PrepareReadsAsync();
-        return await ReadAsync(range, sorted: null, asked.Limit);
+        ScanResponse page = await ReadAsync(range, sorted: null, asked.Limit);
+        return new RoutedPage(ScanRows.Of(page), page.More ? page.NextKey : null);
     }
 
     /// <summary>Returns the rows of the first keys, as many as fit a response; null = the key was absent.</summary>

@@ -4,6 +4,7 @@ using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
+using Kv.Store.Requests;
 
 namespace Kv.Server.Routing;
 
@@ -32,6 +33,40 @@ internal static class RoutedWrites
         Response response = await RelayAsync(call, request, mayRepeat ? null : call.OnceOf(request));
         call.User.Charge(response);
         return WrongValue(response.Write.Outcome) is { } wrong ? throw wrong : response;
+    }
+
+    /// <summary>
+    /// Sends each region its puts and deletes, all at once. A copy of the request would meet other regions after a
+    /// split or merge, and could not find the outcomes of its parts. So it takes no idempotency key.
+    /// </summary>
+    public static async ValueTask<MultiWriteResponse> MultiWriteAsync(this RoutedCall call, IList<Mutation> mutations)
+    {
+        await call.AdmitAsync(new Request { Write = new WriteCommand { Mutations = { mutations } } });
+        if (call.IdempotencyKey is not null)
+        {
+            throw GatewayException.Invalid(
+                "a write that is not atomic takes no idempotency key; use a transaction to retry it safely");
+        }
+
+        // Before any part is sent, since each leader would reject only its own.
+        foreach (Mutation one in mutations)
+        {
+            GatewayException.ThrowIf(one.Kind is MutationKind.Put or MutationKind.PutExpiring or MutationKind.Delete
+                ? MutationChecks.Check(one, call.Port.Admission.Limits)
+                : throw GatewayException.Invalid($"a write that is not atomic takes puts and deletes, not {one.Kind}"));
+        }
+
+        try
+        {
+            await call.RunAsync(WriteOperation.Batch(mutations, call.LeftMs));
+            return new MultiWriteResponse();
+        }
+        catch (KvBatchException cause)
+        {
+            throw cause.Result.Parts.All(static part => part.Outcome == BatchPartOutcome.NotApplied)
+                ? cause.InnerException!
+                : new GatewayException(Failure.InDoubt, $"the keys may be written in part: {cause.Message}");
+        }
     }
 
     public static async ValueTask<TransactResponse> TransactAsync(

@@ -202,7 +202,9 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         _counted?.Traffic?.CountResponse(MessageCost.PayloadOf(response));
         if (_resolved is { Limits: { } limits, Identity.User: { BytesPerSecond: > 0 } user })
         {
-            limits.Charge(user, response.CalculateSize(), Instant.Now(guard.Clock));
+            // A count costs as much as a scan of its keys.
+            uint counted = (response as ScanResponse ?? (response as Response)?.Scan)?.CountedBytes ?? 0;
+            limits.Charge(user, response.CalculateSize() + (int)counted, Instant.Now(guard.Clock));
         }
     }
 

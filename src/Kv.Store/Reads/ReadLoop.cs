@@ -1,10 +1,10 @@
 // Owns scans, multi-gets, confirmed reads and gets that need the disk: work that may take long, kept off the raft and
 // apply loops and off the threads that receive. Each page of a scan is a read of its own. A ReadCheck surrounds the
 // moment at which its view is taken (Read law).
-using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 using Kv.Store.Expiring;
 using Kv.Store.Transactions;
@@ -20,9 +20,6 @@ internal sealed class ReadLoop : Pump
 
     private const int ResultOverheadBytes = 16;
 
-    /// <summary>Dead values that a page passes over; the next one goes on from there.</summary>
-    private const int DeadPerPageMax = 10_000;
-
     /// <summary>Responses gather for so long, and for so many reads, at most.</summary>
     private const int TogetherMs = 2;
     private const int TogetherCountMax = 16;
@@ -32,6 +29,7 @@ internal sealed class ReadLoop : Pump
     private readonly RegionClock _regionClock;
     private readonly Limits _limits;
     private readonly SkippedRows _skipped;
+    private readonly RowPacker _packer = new();
     private readonly FairMailbox<ReadRequest> _mailbox;
     private readonly Action<ReadRequest> _serve;
     private readonly Action _serveSome;
@@ -193,22 +191,15 @@ internal sealed class ReadLoop : Pump
         {
             FailHeld(read, held.Key, held.Hold);
         }
-        else if (read.Scan is { PlansPages: true, Reverse: false })
+        else if (read.Scan.PlansPages)
         {
-            var plan = new ScanResponse { PageBounds = { PageBounds.Find(rows, read.Scan.BytesMax, _limits) } };
-            read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = region.RegionTime, Scan = plan });
+            Respond(read, PagePlan.Make(rows, read.Scan, _limits).ToResponse(read.Scan, descriptor, held));
         }
-        else
+        else if (!TryPage(read, descriptor, rows, held, view is null ? null : new ViewTime(view, read, _regionClock)))
         {
-            ViewTime? time = view is null ? null : new ViewTime(view, read, _regionClock);
-            bool isServed = TryPage(read, descriptor, rows, held, time, out int deadCount);
-            _skipped.Add(region.Id, rows.SkippedCount + deadCount);
-            if (!isServed)
-            {
-                // The scan has met a TTL. It starts again, to read the rows and the region time from one snapshot.
-                region.HoldsExpiring = true;
-                Read(read);
-            }
+            // The scan has met a TTL. It starts again, to read the rows and the region time from one snapshot.
+            region.HoldsExpiring = true;
+            Read(read);
         }
     }
 
@@ -377,134 +368,28 @@ internal sealed class ReadLoop : Pump
 
     /// <summary>False = it has met a value that ends, and <paramref name="time"/> is null.</summary>
     private bool TryPage(
-        ReadRequest read, RegionDescriptor descriptor, IEngineIterator rows, HeldEdge? held, ViewTime? time,
-        out int deadCount)
+        ReadRequest read, RegionDescriptor descriptor, IEngineIterator rows, HeldEdge? held, ViewTime? time)
     {
-        ScanRequest scan = read.Scan!;
-        var page = new ScanResponse { RegionTime = read.Region.RegionTime };
-        int rowsMax = Bound(scan.Limit, _limits.ScanPageRowsMax);
-        int bytesMax = Bound(scan.BytesMax, _limits.ScanPageBytesMax);
-        long bytes = 0;
-        MoveToStart(rows, scan.Reverse);
-
-        // Use: the last key looked at, when its value was dead.
-        ByteString? passed = null;
-        deadCount = 0;
-        while (rows.Valid && page.Rows.Count < rowsMax && deadCount < DeadPerPageMax
-            && (bytes < bytesMax || page.Rows.Count == 0))
+        var walk = new PageWalk(read, rows, time, _limits, _packer);
+        PageEnd end = walk.Run();
+        _skipped.Add(read.Region.Id, rows.SkippedCount + walk.DeadCount);
+        if (end == PageEnd.Complete)
         {
-            passed = null;
-            ReadOnlySpan<byte> value = StoredValue.Read(rows.Value, out ulong revision, out ulong expiry);
-            var row = new KeyValue { Key = ByteString.CopyFrom(KeySpace.ToUser(rows.Key)), Revision = revision };
-            if (expiry > 0)
-            {
-                if (time is null)
-                {
-                    return false;
-                }
-
-                Ending ending = time.Judge(rows.Key, expiry, out ulong leftMs);
-                if (ending == Ending.Due)
-                {
-                    _endDue!(read, rows.Key.ToArray(), revision);
-                    return true;
-                }
-
-                row.TtlMs = leftMs;
-                passed = ending == Ending.Dead ? row.Key : null;
-            }
-
-            ReadOnlySpan<byte> level = passed is null ? ScanLevels.Of(row.Key.Span, scan) : default;
-            if (passed is null)
-            {
-                value = scan.KeysOnly || !level.IsEmpty ? default : value;
-                bytes += rows.Key.Length + value.Length;
-                if (!read.TryFitPage(bytes, page.Rows.Count, bytesMax, rowsMax))
-                {
-                    return true;
-                }
-
-                row.Value = ByteString.CopyFrom(value);
-                page.Rows.Add(row);
-            }
-            else
-            {
-                deadCount++;
-            }
-
-            Move(rows, scan.Reverse, level);
+            Respond(read, walk.ToResponse(descriptor, held));
+        }
+        else if (end == PageEnd.AtDueKey)
+        {
+            StoredValue.Read(rows.Value, out ulong revision);
+            _endDue!(read, rows.Key.ToArray(), revision);
         }
 
-        SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
-        ReadOnlySpan<byte> middle =
-            page.Rows.Count == 0 ? descriptor.Start : KeySpace.ToInternal(page.Rows[page.Rows.Count / 2].Key.Span);
-        read.Region.Load.NoteScan(middle, page.Rows);
-        read.Region.Load.NoteReadBytes(middle, bytes);
-        read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, Scan = page });
-        return true;
+        return end != PageEnd.NeedsTime;
     }
 
-    /// <summary>The caller's bound of a page, where it is below the store's; 0 = it has named none.</summary>
-    internal static int Bound(uint asked, int most) => asked == 0 ? most : (int)Math.Min(asked, (uint)most);
-
-    private static void MoveToStart(IEngineIterator rows, bool reverse)
+    private static void Respond(ReadRequest read, ScanResponse page)
     {
-        if (reverse)
-        {
-            rows.SeekToLast();
-        }
-        else
-        {
-            rows.SeekToFirst();
-        }
-    }
-
-    /// <summary>To the next row, or past all rows of a level.</summary>
-    private static void Move(IEngineIterator rows, bool reverse, ReadOnlySpan<byte> level)
-    {
-        if (!level.IsEmpty)
-        {
-            rows.Seek(KeyOrder.PrefixEnd(KeySpace.ToInternal(level)));
-        }
-        else if (reverse)
-        {
-            rows.Prev();
-        }
-        else
-        {
-            rows.Next();
-        }
-    }
-
-    /// <summary>
-    /// Where the next page begins: behind the <paramref name="last"/> key looked at while rows are left, else at the
-    /// region's edge while the range goes on.
-    /// </summary>
-    private static void SetContinuation(
-        ScanResponse page, ScanRequest scan, RegionDescriptor descriptor, HeldEdge? held, ByteString? last)
-    {
-        if (last is not null)
-        {
-            page.More = true;
-            page.NextKey = scan.Reverse ? last : ByteString.CopyFrom([.. last.Span, 0]);
-        }
-        else if (held is not null)
-        {
-            page.More = true;
-            page.NextKey = held.Next;
-        }
-        else if (scan.Reverse)
-        {
-            ReadOnlySpan<byte> edge = KeySpace.StartToUser(descriptor.Start);
-            page.More = edge.SequenceCompareTo(scan.StartKey.Span) > 0;
-            page.NextKey = page.More ? ByteString.CopyFrom(edge) : ByteString.Empty;
-        }
-        else
-        {
-            ReadOnlySpan<byte> edge = KeySpace.EndToUser(descriptor.End);
-            page.More = !edge.IsEmpty && (scan.EndKey.IsEmpty || edge.SequenceCompareTo(scan.EndKey.Span) < 0);
-            page.NextKey = page.More ? ByteString.CopyFrom(edge) : ByteString.Empty;
-        }
+        page.RegionTime = read.Region.RegionTime;
+        read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = page.RegionTime, Scan = page });
     }
 
     private static void LoadAll(ReadRequest read, IEngineIterator rows)

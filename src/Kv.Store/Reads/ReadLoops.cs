@@ -1,7 +1,7 @@
 // Owns which read loop a read goes to. Scans and confirmed reads take turns on the first loops, of which a machine with
 // few cores has one: there the answers go out together, and in turn a scan costs a third more CPU time. Multi-gets and
 // gets that need the disk take turns on all loops but the first, so that one that waits long does not hold up all.
-// Beyond memory, scans wait for the disk too, and go with those.
+// Counts go with those, so that no scan waits for one. Beyond memory, scans wait for the disk too, and do the same.
 // A read passes over the loops that another region keeps busy with slow reads.
 using Kv.Base;
 using Kv.Engine;
@@ -57,7 +57,7 @@ internal sealed class ReadLoops
         Array.ForEach(_loops, loop => loop.SetLookAt(lookAt));
 
     /// <summary>A scan or a confirmed read. False = too many wait.</summary>
-    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory
+    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory || read.Scan is { CountsRows: true }
         ? TryPostGet(read)
         : TryPostFrom((int)(Interlocked.Increment(ref _scanTurn) % _scanLoops), read);
 

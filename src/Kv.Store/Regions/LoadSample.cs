@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
 
@@ -13,10 +12,16 @@ internal sealed record LoadSample(byte[] Key, byte[] First, byte[] Last)
     public static LoadSample OfKey(byte[] key) => new(key, key, key);
 
     /// <summary>Empty user keys are left out.</summary>
-    public static LoadSample Spanning(byte[] key, IEnumerable<ByteString> userKeys)
+    public static LoadSample Spanning(byte[] key, IEnumerable<ReadOnlyMemory<byte>> userKeys)
     {
-        byte[][] keys =
-            [key, .. userKeys.Where(static one => !one.IsEmpty).Select(static one => KeySpace.ToInternal(one.Span))];
+        (ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> last) = (default, default);
+        foreach (ReadOnlyMemory<byte> one in userKeys.Where(static one => !one.IsEmpty))
+        {
+            first = first.IsEmpty || one.Span.SequenceCompareTo(first.Span) < 0 ? one : first;
+            last = one.Span.SequenceCompareTo(last.Span) > 0 ? one : last;
+        }
+
+        byte[][] keys = first.IsEmpty ? [key] : [key, KeySpace.ToInternal(first.Span), KeySpace.ToInternal(last.Span)];
         return new LoadSample(key, keys.Min(KeyOrder.Instance)!, keys.Max(KeyOrder.Instance)!);
     }
 

@@ -60,11 +60,11 @@ internal sealed class RegionLoad
         MaybeSample(key, Interlocked.Increment(ref _writes) + Volatile.Read(ref _reads));
 
     /// <summary>A page of a scan, for which the internal key stands.</summary>
-    public void NoteScan(ReadOnlySpan<byte> key, IList<KeyValue> rows)
+    public void NoteScan(ReadOnlySpan<byte> key, IEnumerable<ReadOnlyMemory<byte>> userKeys)
     {
         if (IsSampled(Interlocked.Increment(ref _reads) + Volatile.Read(ref _writes)))
         {
-            Keep(LoadSample.Spanning(key.ToArray(), rows.Select(static row => row.Key)), times: 1);
+            Keep(LoadSample.Spanning(key.ToArray(), userKeys), times: 1);
         }
     }
 
@@ -73,7 +73,9 @@ internal sealed class RegionLoad
     {
         if (IsSampled(Interlocked.Increment(ref _writes) + Volatile.Read(ref _reads)))
         {
-            Keep(LoadSample.Spanning(key, mutations.SelectMany(static one => new[] { one.Key, one.EndKey })), times: 1);
+            IEnumerable<ReadOnlyMemory<byte>> keys =
+                mutations.SelectMany(static one => new[] { one.Key.Memory, one.EndKey.Memory });
+            Keep(LoadSample.Spanning(key, keys), times: 1);
         }
     }
 

@@ -80,7 +80,7 @@ public static class MutationChecks
             : null;
     }
 
-    private static RegionError? Check(Mutation mutation, Limits limits)
+    public static RegionError? Check(Mutation mutation, Limits limits)
     {
         if (MutationKinds.Find(mutation.Kind) is not { } row)
         {

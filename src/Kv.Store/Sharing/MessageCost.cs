@@ -55,6 +55,7 @@ public static class MessageCost
         Response { Get: { } get } => get.Value.Length,
         Response { Write.Results.Count: 0 } => 0,
         Response { Scan: { } scan } => PayloadOf(scan),
+        ScanResponse scan => PayloadOf(scan),
         _ => message.CalculateSize(),
     };
 
@@ -77,7 +78,12 @@ public static class MessageCost
 
     private static long PayloadOf(ScanResponse scan)
     {
-        long bytes = 0;
+        long bytes = scan.CountedBytes;
+        for (int i = 0; i < scan.PackedRows.Count; i++)
+        {
+            bytes += scan.PackedRows[i].Length;
+        }
+
         for (int i = 0; i < scan.Rows.Count; i++)
         {
             bytes += scan.Rows[i].Key.Length + scan.Rows[i].Value.Length;
@@ -110,7 +116,9 @@ public static class MessageCost
     private static int ItemsOf(Response response) => response.ResultCase switch
     {
         Response.ResultOneofCase.Write => response.Write.Results.Count,
-        Response.ResultOneofCase.Scan => response.Scan.Rows.Count,
+        Response.ResultOneofCase.Scan => response.Scan.PackedRows.Count > 0
+            ? (int)response.Scan.Count
+            : response.Scan.Rows.Count,
         Response.ResultOneofCase.MultiGet => response.MultiGet.Results.Count,
         Response.ResultOneofCase.ViewPage => response.ViewPage.Rows.Count,
         Response.ResultOneofCase.Changes => response.Changes.Changes.Count,

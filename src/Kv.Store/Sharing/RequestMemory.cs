@@ -100,8 +100,9 @@ public sealed class RequestMemory(Shares shares, bool isPaid = false)
             return Rejection is null;
         }
 
-        long furtherRowsBytes = pageBytes / (rowCount + 1) * (rowsMax - rowCount - 1);
-        return TryFit(pageBytes, Math.Min(bytesMax - bytes, furtherRowsBytes));
+        long rowBytes = Math.Max(1, bytes / (rowCount + 1));
+        long furtherRows = Math.Min(rowsMax - rowCount - 1, (bytesMax - bytes + rowBytes - 1) / rowBytes);
+        return TryFit(pageBytes, furtherRows * (rowBytes + MessageCost.ResponseItemBytes));
     }
 
     /// <summary>

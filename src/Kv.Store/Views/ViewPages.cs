@@ -38,8 +38,8 @@ internal sealed class ViewPages
     {
         var page = new ViewPage();
         var region = KeyInterval.Of(_view.Region);
-        int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
-        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        int rowsMax = ScanOrder.Bound(_asked.Limit, limits.ScanPageRowsMax);
+        int bytesMax = ScanOrder.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
         long bytes = 0;
         foreach (ByteString key in _asked.Keys.Where(region.Contains))
         {
@@ -78,12 +78,13 @@ internal sealed class ViewPages
             return page;
         }
 
-        int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
-        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        int rowsMax = ScanOrder.Bound(_asked.Limit, limits.ScanPageRowsMax);
+        int bytesMax = ScanOrder.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
         using IEngineIterator data = _view.Data.Reader.Walk(ColumnFamily.Data, start, end);
         if (_asked.PlansPages)
         {
-            return new ViewPage { PageBounds = { PageBounds.Find(data, _asked.BytesMax, limits) } };
+            var plan = PagePlan.Make(data, new ScanRequest { BytesMax = _asked.BytesMax }, limits);
+            return new ViewPage { PageBounds = { plan.Bounds }, NextKey = plan.Next ?? ByteString.Empty };
         }
 
         using IEngineIterator? beside = _asked.Sequences || _view.HasHolds
@@ -149,7 +150,7 @@ internal sealed class ViewPages
             return page;
         }
 
-        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        int bytesMax = ScanOrder.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
         using IEngineIterator beside = _view.Data.Reader.Walk(ColumnFamily.Aux, start, end);
         long readBytes = 0;
         for (beside.SeekToFirst(); beside.Valid && readBytes < bytesMax; beside.Next())

@@ -15,8 +15,8 @@ internal static class CallRows
         ("1", "IKvClient", """
             GetAsync GetTextAsync GetWithRevisionAsync ExistsAsync MultiGetAsync GetJsonAsync PutIfAbsentAsync
             TouchAsync NextSequenceAsync GetSequenceAsync ResetSequenceAsync ScanAsync ScanPrefixAsync ScanPageAsync
-            OpenViewAsync WatchAsync MirrorAsync RegisterAsync LockAsync TryLockAsync LockOwnerAsync LeadAsync
-            ObserveLeaderAsync RegionsAsync StoresAsync WithPrefix Dispose DisposeAsync
+            CountAsync OpenViewAsync WatchAsync MirrorAsync RegisterAsync LockAsync TryLockAsync LockOwnerAsync
+            LeadAsync ObserveLeaderAsync RegionsAsync StoresAsync WithPrefix Dispose DisposeAsync
             """),
         ("2", "IKvClient", """
             PutAsync CompareAndPutAsync GetAndPutAsync AddAsync IncrementAsync UpdateAsync PutJsonAsync UpdateJsonAsync

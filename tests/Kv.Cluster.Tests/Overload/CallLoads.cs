@@ -27,8 +27,8 @@ internal static class CallLoads
 
     public static IEnumerable<Load> All =>
     [
-        .. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. OfLibraries(), .. Others(), .. Lasting(),
-        .. BeyondLimits(),
+        .. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. OfLibraries(), .. OfManyKeys(), .. Others(),
+        .. Lasting(), .. BeyondLimits(),
     ];
 
     private static IEnumerable<string> CallsWithoutData =>
@@ -160,6 +160,27 @@ internal static class CallLoads
         string keys = string.Join(',', Enumerable.Repeat("'own'", 1_000));
         string put = $"{{'op':'put','key':'own','value':'{new string('v', 100_000)}'}}";
         yield return Large(Post("read", "own writes", $"{{'keys':[{keys}],'operations':[{put}]}}"));
+    }
+
+    /// <summary>Streams of pages, counts, and writes that are not atomic.</summary>
+    private static IEnumerable<Load> OfManyKeys()
+    {
+        yield return Large(Load.Of("kv.v1.Gateway/ScanStream", "stored values", LargeScan));
+        yield return Large(new Load("GET /v1/scan-stream", "stored values", null) { Suffix = "?prefix=large/" });
+        yield return Large(Post("scan-stream", "stored values", "prefix=large/"));
+        yield return Load.Of("kv.v1.Gateway/Count", "all keys", new CountRequest { AllowsPartial = true });
+        yield return new Load("GET /v1/count", "stored values", null) { Suffix = "?prefix=large/" };
+        yield return Post("count", "most rows", "prefix=small/");
+
+        string[] keys = [.. Enumerable.Range(0, Most.BatchCountMax).Select(static i => $"sent/{i}")];
+        var puts =
+            new MultiWriteRequest { Mutations = { keys.Select(static key => new Mutation { Key = Text(key) }) } };
+        yield return Load.Of("kv.v1.Gateway/MultiWrite", "most mutations", puts);
+        byte[] rows =
+            JsonSerializer.SerializeToUtf8Bytes(new { keys, values = keys.Select(_ => new string('v', 800)) });
+        yield return new Load("POST /v1/multi-put", "largest write", (_, _) => rows);
+        yield return
+            new Load("POST /v1/multi-delete", "most keys", (_, _) => JsonSerializer.SerializeToUtf8Bytes(new { keys }));
     }
 
     private static Load Post(string route, string shape, string body) =>

@@ -155,23 +155,22 @@ public sealed class GuardedCommandTests
     }
 
     [Theory]
-    [InlineData("--prefix b", 2, false)]
-    [InlineData("--start x", 0, false)]
-    [InlineData("--start c --end 0xff", 100_000, true)]
-    [Sweep(QuickRows = 1)]
-    public async Task DeleteRange_AsDryRun_CountsKeysUpToABound_AndDeletesNone(string range, int keys, bool more)
+    [InlineData("--prefix b", 2)]
+    [InlineData("--start x", 0)]
+    [InlineData("--start a --end ba", 2)]
+    public async Task CountAndDryRun_CountTheKeysOfARange_AndDeleteNone(string range, int keys)
     {
-        foreach (string key in (string[])["a", "b", "ba", .. Enumerable.Range(0, 100_001).Select(i => $"c{i}")])
+        foreach (string key in (string[])["a", "b", "ba", "c"])
         {
             _ctl.Data[key] = [];
         }
 
-        CtlResult result = await _ctl.RunAsync(["delete-range", .. range.Split(' '), "--dry-run"]);
+        CtlResult dry = await _ctl.RunAsync(["delete-range", .. range.Split(' '), "--dry-run"]);
+        CtlResult counted = await _ctl.RunAsync(["count", .. range.Split(' ')]);
 
-        Assert.Equal(
-            ($"done\tfalse\nkeys\t{keys}\nmore\t{(more ? "true" : "false")}\n", 0, ""),
-            (result.Output, result.ExitCode, result.Error));
-        Assert.Equal(100_004, _ctl.Data.Count);
+        Assert.Equal(($"done\tfalse\nkeys\t{keys}\n", 0, ""), (dry.Output, dry.ExitCode, dry.Error));
+        Assert.Equal(($"keys\t{keys}\n", 0, ""), (counted.Output, counted.ExitCode, counted.Error));
+        Assert.Equal(4, _ctl.Data.Count);
         (await _ctl.RunAsync("delete-range", "--prefix", "", "--dry-run")).FailedWith(2, "every key", "--all");
     }
 

@@ -174,6 +174,9 @@ internal sealed partial class MemoryData : IKvData
         }
     }
 
+    public ValueTask<long> CountAsync(ScanRange range, CancellationToken cancellationToken) =>
+        ScanAsync(range, cancellationToken).LongCountAsync(cancellationToken);
+
     public Task<IRowSource> OpenViewAsync(
         ScanRange range, bool isPerRegion, TransferCounters counters, CancellationToken cancellationToken) =>
         Task.FromResult<IRowSource>(new AllRows(this));

@@ -49,6 +49,35 @@ public sealed class BatchTests(LibraryStore store) : IClassFixture<LibraryStore>
     }
 
     [Fact]
+    public async Task RawValues_FollowTheLine_AlsoPastACallThatIsMalformed()
+    {
+        const string Calls = "{'op':'put','key':'raw/1','raw':2},{'op':'put','key':'raw/2','raw':1,'value':''},"
+            + "{'op':'put','key':'raw/3','raw':0},{'op':'append','key':'raw/4','raw':3}";
+
+        JsonNode[] lines = (await store.PostAsync("batch?packed", $"{{'calls':[{Calls}]}}\n\n1234\n")).Lines;
+
+        Assert.Equal(1, (int)lines.Single(static line => line["problem"] is not null)["index"]!);
+        Assert.Equal(
+            ["raw/1=\n1", "raw/3=", "raw/4=34\n"],
+            await store.Kv.ScanPrefixAsync("raw/", Token).Select(row => $"{row.KeyText}={row.ValueText}")
+                .ToListAsync(Token));
+    }
+
+    [Theory]
+    [InlineData("batch?packed", "2", "\n1")]
+    [InlineData("batch?packed", "2", "\n123")]
+    [InlineData("batch?packed", "-1", "\n")]
+    [InlineData("batch?packed", "'1'", "\n1")]
+    [InlineData("batch", "1", "\n")]
+    public async Task RawValues_WhoseLengthsDoNotAddUp_FailAllCalls(string route, string length, string rest)
+    {
+        string calls = $"{{'op':'put','key':'unwritten','value':''}},{{'op':'put','key':'other','raw':{length}}}";
+
+        Assert.Equal(400, (await store.PostAsync(route, $"{{'calls':[{calls}]}}{rest}")).Status);
+        Assert.False(await store.Kv.ExistsAsync("unwritten", Token));
+    }
+
+    [Fact]
     public async Task Calls_FailAlone_AndAreAppliedOnceForTheirKeys()
     {
         const string Body = """

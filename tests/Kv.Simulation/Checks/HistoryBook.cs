@@ -4,6 +4,7 @@
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 using Kv.Simulation.Workload;
 using Kv.Store;
@@ -142,9 +143,9 @@ public sealed class HistoryBook(RaftChecker raft, KeySet keys, SimClock clock, A
 
                 break;
             case Response.ResultOneofCase.Scan:
-                foreach (KeyValue row in response.Scan.Rows)
+                foreach (ScanRow row in ScanRows.Of(response.Scan))
                 {
-                    RequireDurable(store, shown: true, row.Value.ToStringUtf8());
+                    RequireDurable(store, shown: true, row.ToMessage().Value.ToStringUtf8());
                 }
 
                 break;

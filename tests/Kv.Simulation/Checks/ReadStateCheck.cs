@@ -7,6 +7,7 @@ using Kv.Engine;
 using Kv.Engine.Memory;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 using Kv.Store.Transactions;
 
@@ -136,7 +137,7 @@ internal sealed class ReadStateCheck
                 shown[rows.Key.ToArray()] = 0;
             }
 
-            foreach (KeyValue row in page.Rows)
+            foreach (ScanRow row in ScanRows.Of(page))
             {
                 shown[KeySpace.ToInternal(row.Key.Span)] = row.Revision;
             }

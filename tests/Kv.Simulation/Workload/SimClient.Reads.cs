@@ -123,6 +123,7 @@ public sealed partial class SimClient
             Start = start,
             End = end,
             Reverse = _random.Chance(0.5),
+            Content = count % 2 == 0 ? PageContent.Rows : PageContent.PackedRows,
             Mode = mode,
             Completed = done => EndScan(operation, (ScanPageOperation)done, start, end),
         });

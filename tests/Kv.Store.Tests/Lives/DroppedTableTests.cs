@@ -39,6 +39,26 @@ public sealed class DroppedTableTests
     }
 
     [Fact]
+    public void PackedScan_MeetsCorruptionAfterSomeRows_LeavesNoneOfThemToTheNextScan()
+    {
+        using var group = new StoreGroup(1);
+        group.AwaitLeader();
+        Array.ForEach(["a", "b", "m", "y", "z"], key => group.Put(1, key, "v"));
+        group.Pass(100);
+        byte[] corrupt = KeySpace.ToInternal(StoreGroup.KeyOf("m").Span);
+        group[1].EngineDisk.Damage(ColumnFamily.Data, corrupt, corrupt, isFound: false);
+        Request From(string key) => new() { Scan = new() { StartKey = StoreGroup.KeyOf(key), PacksRows = true } };
+
+        (StoreGroup.Answer failed, StoreGroup.Answer next) = (group.Ask(1, From("a")), group.Ask(1, From("y")));
+        group.Pass(100);
+
+        Assert.NotNull(failed.Error);
+        Assert.Equal(
+            [StoreGroup.KeyOf("y"), StoreGroup.KeyOf("z")],
+            Protocol.Scans.ScanRows.Of(next.Response!.Scan).Select(static row => row.ToMessage().Key));
+    }
+
+    [Fact]
     public void View_TableIsDropped_IsLostOnThatStoreOnly()
     {
         using var group = new StoreGroup(3);

@@ -136,7 +136,7 @@ public sealed class RegionLoadTests
         {
             int first = random.Next(1, 100);
             KeyValue[] rows = [.. Enumerable.Range(first, rowCount).Select(Row)];
-            load.NoteScan(KeySpace.ToInternal(rows[rowCount / 2].Key.Span), rows);
+            load.NoteScan(KeySpace.ToInternal(rows[rowCount / 2].Key.Span), rows.Select(row => row.Key.Memory));
         }
 
         Assert.Equal(splits, load.FindSplitKey(AllUserKeys).Key is not null);

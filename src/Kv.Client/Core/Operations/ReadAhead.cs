@@ -1,22 +1,18 @@
-// Owns the reading of a range with several pages in flight. Each page begins where the one before ends, so the store
-// first names the bounds of the next pages. Invariant: whatever the bounds are, every row comes once, in key order.
+// Owns the reading of a range with pages in flight while its caller works. Each page begins where the one before ends,
+// so a distant store first names the bounds of the next pages. Invariants: whatever the bounds are, every row comes
+// once and in order; a failure appears only after the rows before it.
 using System.Runtime.ExceptionServices;
 using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
-/// <param name="Start">The first key.</param>
-/// <param name="End">Exclusive; empty = to the last key.</param>
-/// <param name="BytesMax">0 = the reader's usual size.</param>
-/// <param name="PlansPages">Asks for bounds instead of rows.</param>
-internal readonly record struct PageRequest(
-    ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, uint BytesMax, bool PlansPages = false);
-
-/// <param name="Rows">In key order.</param>
-/// <param name="Next">Where the rest of the requested range begins; null = there is none.</param>
-/// <param name="Bounds">Empty near the end of a region.</param>
-internal sealed record Page<TRow>(IReadOnlyList<TRow> Rows, ReadOnlyMemory<byte>? Next, IReadOnlyList<PageBound> Bounds)
+/// <param name="Rows">In the order of the read.</param>
+/// <param name="RowCount">Of the rows, or of those that a plan covers.</param>
+/// <param name="Next">The bound after which the rest of the requested range follows; null = there is none.</param>
+/// <param name="Bounds">Of a plan.</param>
+internal sealed record Page<TRows>(
+    TRows Rows, int RowCount, ReadOnlyMemory<byte>? Next, IReadOnlyList<PageBound> Bounds)
 {
     /// <summary>A page that is read ahead may never be awaited, so its task must not fail.</summary>
     public ExceptionDispatchInfo? Failure { get; init; }
@@ -27,38 +23,48 @@ internal sealed class ReadAhead(TimeProvider clock)
 {
     public const uint PageBytes = 128 * 1024;
 
-    /// <summary>A store that delivers a page sooner is read page by page, which saves it the planning.</summary>
+    /// <summary>A store that delivers a page sooner is read one page ahead, which saves it the planning.</summary>
     private const int FarMs = 8;
 
-    private readonly ByteWindow _window = new(firstBytes: 4 * PageBytes, bytesMax: 8 << 20);
+    private readonly ByteWindow _window = new(firstBytes: 8 * PageBytes, bytesMax: 16 << 20);
 
-    public async IAsyncEnumerable<IReadOnlyList<TRow>> ReadAsync<TRow>(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Func<PageRequest, ValueTask<Page<TRow>>> read)
+    /// <summary>The last page may go beyond <see cref="PageRequest.RowsMax"/>.</summary>
+    public async IAsyncEnumerable<TRows> ReadAsync<TRows>(
+        PageRequest range, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
-        var first = new PageRequest(start, end, PageBytes);
-        Page<TRow> page = await TimeAsync(first, PageBytes, read).ConfigureAwait(false);
+        Page<TRows> page = await TimeAsync(range with { BytesMax = PageBytes }, PageBytes, read).ConfigureAwait(false);
         page.Failure?.Throw();
         yield return page.Rows;
-        if (page.Next is not { } rest)
+        long left = range.RowsMax - page.RowCount;
+        if (page.Next is not { } rest || left <= 0)
         {
             yield break;
         }
 
-        await foreach (Part<TRow> part in StartPartsAsync(rest, end, read).ConfigureAwait(false))
+        await foreach (Part<TRows> part in StartPartsAsync(range.From(rest) with { RowsMax = left }, read)
+            .ConfigureAwait(false))
         {
-            page = await part.FirstPage.ConfigureAwait(false);
-            page.Failure?.Throw();
-            yield return page.Rows;
-            while (page.Next is { } next)
+            Task<Page<TRows>>? reading = part.FirstPage ?? TryAsync(part.Range with { RowsMax = left }, read);
+            while (reading is not null)
             {
-                page = await read(new PageRequest(next, part.End, BytesMax: 0)).ConfigureAwait(false);
+                page = await reading.ConfigureAwait(false);
+                page.Failure?.Throw();
+                left -= page.RowCount;
+                reading = page.Next is { } next && left > 0
+                    ? TryAsync(part.Range.From(next) with { RowsMax = left }, read)
+                    : null;
                 yield return page.Rows;
+            }
+
+            if (left <= 0)
+            {
+                yield break;
             }
         }
     }
 
-    private static async Task<Page<TRow>> TryAsync<TRow>(
-        PageRequest request, Func<PageRequest, ValueTask<Page<TRow>>> read)
+    private static async Task<Page<TRows>> TryAsync<TRows>(
+        PageRequest request, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
         try
         {
@@ -66,65 +72,78 @@ internal sealed class ReadAhead(TimeProvider clock)
         }
         catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
         {
-            return new Page<TRow>([], null, []) { Failure = ExceptionDispatchInfo.Capture(e) };
+            return new Page<TRows>(default!, 0, null, []) { Failure = ExceptionDispatchInfo.Capture(e) };
         }
     }
 
     /// <summary>The parts of the range in order. The window bounds those that are started and not yet taken.</summary>
-    private async IAsyncEnumerable<Part<TRow>> StartPartsAsync<TRow>(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Func<PageRequest, ValueTask<Page<TRow>>> read)
+    private async IAsyncEnumerable<Part<TRows>> StartPartsAsync<TRows>(
+        PageRequest range, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
-        var started = new Queue<Part<TRow>>();
+        var started = new Queue<Part<TRows>>();
         long startedBytes = 0;
-        await foreach (PageBound bound in PlanAsync(start, end, read).ConfigureAwait(false))
+        await foreach ((PageRequest planned, long bytes) in PlanAsync(range, read).ConfigureAwait(false))
         {
-            while ((!_window.HasRoom || startedBytes >= _window.Limit) && started.TryDequeue(out Part<TRow>? oldest))
+            while ((!_window.HasRoom || startedBytes >= _window.Limit) && started.TryDequeue(out Part<TRows>? oldest))
             {
                 startedBytes -= oldest.Bytes;
                 yield return oldest;
             }
 
             // With room for rows that were added since.
-            var request = new PageRequest(start, bound.EndKey.Memory, 2 * PageBytes);
-            started.Enqueue(new Part<TRow>(TimeAsync(request, bound.Bytes, read), request.End, bound.Bytes));
-            startedBytes += bound.Bytes;
-            start = request.End;
+            Task<Page<TRows>>? first =
+                bytes > 0 ? TimeAsync(planned with { BytesMax = 2 * PageBytes }, bytes, read) : null;
+            started.Enqueue(new Part<TRows>(planned, first, bytes));
+            startedBytes += bytes;
         }
 
-        started.Enqueue(new Part<TRow>(TryAsync(new PageRequest(start, end, BytesMax: 0), read), end, 0));
-        while (started.TryDequeue(out Part<TRow>? part))
+        while (started.TryDequeue(out Part<TRows>? part))
         {
             yield return part;
         }
     }
 
-    /// <summary>A plan that fails has no bounds. The page that follows meets the failure, if it lasts.</summary>
-    private async IAsyncEnumerable<PageBound> PlanAsync<TRow>(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Func<PageRequest, ValueTask<Page<TRow>>> read)
+    /// <summary>
+    /// Cuts the range into parts of about a page. A rest that is not planned has 0 bytes. So has that after a plan
+    /// that fails: its first page meets the failure, if it lasts.
+    /// </summary>
+    private async IAsyncEnumerable<(PageRequest Range, long Bytes)> PlanAsync<TRows>(
+        PageRequest range, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
-        if (_window.ShortestMs < FarMs)
+        PageRequest request = range with { BytesMax = PageBytes, PlansPages = true };
+        Task<Page<TRows>>? planning = _window.ShortestMs >= FarMs ? TryAsync(request, read) : null;
+        while (planning is not null && await planning.ConfigureAwait(false) is { Failure: null } plan)
         {
-            yield break;
-        }
-
-        var request = new PageRequest(start, end, PageBytes, PlansPages: true);
-        Task<Page<TRow>> planning = TryAsync(request, read);
-        while ((await planning.ConfigureAwait(false)).Bounds is { Count: > 0 } bounds)
-        {
-            planning = TryAsync(request with { Start = bounds[^1].EndKey.Memory }, read);
-            foreach (PageBound bound in bounds)
+            request = request.From(plan.Next ?? default) with { RowsMax = request.RowsMax - plan.RowCount };
+            planning = plan.Next is not null && request.RowsMax > 0 ? TryAsync(request, read) : null;
+            foreach (PageBound bound in plan.Bounds)
             {
-                yield return bound;
+                yield return (range.UpTo(bound.EndKey.Memory), bound.Bytes);
+                range = range.From(bound.EndKey.Memory);
+            }
+
+            if (plan.Next is not { } next)
+            {
+                yield return (range, PageBytes);
+                yield break;
+            }
+
+            if (plan.Bounds is not [.., var last] || !last.EndKey.Span.SequenceEqual(next.Span))
+            {
+                yield return (range.UpTo(next), PageBytes);
+                range = range.From(next);
             }
         }
+
+        yield return (range, 0);
     }
 
-    private async Task<Page<TRow>> TimeAsync<TRow>(
-        PageRequest request, long bytes, Func<PageRequest, ValueTask<Page<TRow>>> read)
+    private async Task<Page<TRows>> TimeAsync<TRows>(
+        PageRequest request, long bytes, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
         var began = Instant.Now(clock);
         _window.Add(bytes);
-        Page<TRow> page = await TryAsync(request, read).ConfigureAwait(false);
+        Page<TRows> page = await TryAsync(request, read).ConfigureAwait(false);
         if (page.Failure is null)
         {
             _window.Complete(bytes, Instant.Now(clock).MsSince(began));
@@ -137,5 +156,5 @@ internal sealed class ReadAhead(TimeProvider clock)
         return page;
     }
 
-    private sealed record Part<TRow>(Task<Page<TRow>> FirstPage, ReadOnlyMemory<byte> End, long Bytes);
+    private sealed record Part<TRows>(PageRequest Range, Task<Page<TRows>>? FirstPage, long Bytes);
 }

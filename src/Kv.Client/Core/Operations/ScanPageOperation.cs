@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -18,6 +19,8 @@ internal sealed class ScanPageOperation : RegionOperation
     private RegionCall? _call;
     private ByteString _pageStart = ByteString.Empty;
     private ByteString _pageEnd = ByteString.Empty;
+    private IReadOnlyList<KeyValue>? _rows;
+    private ScanRows? _packed;
 
     /// <summary>
     /// The first key that may be returned; empty = the first there is. After completion: where the rest begins.
@@ -39,10 +42,22 @@ internal sealed class ScanPageOperation : RegionOperation
     /// <summary>How the page is made safe.</summary>
     public KvReadMode Mode { get; init; }
 
+    /// <summary>What the store is asked for.</summary>
+    public PageContent Content { get; init; }
+
     /// <summary>
     /// The page, in scan order. Valid once completed without error; may be empty though more follows.
     /// </summary>
-    public IReadOnlyList<KeyValue> Rows { get; private set; } = [];
+    public IReadOnlyList<KeyValue> Rows => _rows ??= [.. Packed.Select(static row => row.ToMessage())];
+
+    /// <inheritdoc cref="Rows"/>
+    public ScanRows Packed => _packed ??= ScanRows.Pack(_rows ?? []);
+
+    /// <summary>Of the rows that were read, counted or planned.</summary>
+    public int RowCount { get; private set; }
+
+    /// <summary>Of the keys that the store has counted.</summary>
+    public uint CountedBytes { get; private set; }
 
     /// <summary>Whether the range is done.</summary>
     public bool Finished { get; private set; }
@@ -59,12 +74,21 @@ internal sealed class ScanPageOperation : RegionOperation
     /// <summary>The length of the prefix, after which the delimiter counts.</summary>
     internal uint PrefixBytes { get; init; }
 
-    /// <summary>Asks for <see cref="PageBounds"/> instead of rows.</summary>
-    internal bool PlansPages { get; init; }
+    /// <summary>The memory of a routed call that is reserved before the first attempt; 0 = none.</summary>
+    internal uint ExpectedBytes { get; init; }
+
+    /// <summary>
+    /// Makes a forward scan end with the first region that it is routed to, and gets that end as soon as it is known.
+    /// </summary>
+    internal TaskCompletionSource<ReadOnlyMemory<byte>>? RegionEnd { get; init; }
 
     internal IReadOnlyList<PageBound> PageBounds { get; private set; } = [];
 
     internal override string Kind => "scan";
+
+    internal override string Name => Content == PageContent.Count ? "count" : Kind;
+
+    internal override bool KeepsResults => Content != PageContent.Count;
 
     internal override bool AcceptsLateResults => true;
 
@@ -87,7 +111,7 @@ internal sealed class ScanPageOperation : RegionOperation
             return;
         }
 
-        _call = new RegionCall(pump, this, Start.Length + End.Length);
+        _call = new RegionCall(pump, this, Start.Length + End.Length) { UnreservedBytes = ExpectedBytes };
         _call.Dispatch();
     }
 
@@ -102,6 +126,11 @@ internal sealed class ScanPageOperation : RegionOperation
         _pageStart = ByteString.CopyFrom(regionStartsLater ? region.Start.Span : Start.Span);
         bool regionEndsFirst = !region.End.IsEmpty && (End.IsEmpty || region.End.Span.SequenceCompareTo(End.Span) < 0);
         _pageEnd = ByteString.CopyFrom(regionEndsFirst ? region.End.Span : End.Span);
+        if (RegionEnd is { Task.IsCompleted: false })
+        {
+            End = _pageEnd.Memory;
+            RegionEnd.SetResult(End);
+        }
     }
 
     internal override void Fill(RegionCall call, Request request) => request.Scan = new ScanRequest
@@ -111,8 +140,12 @@ internal sealed class ScanPageOperation : RegionOperation
         Reverse = Reverse,
         Limit = Limit,
         BytesMax = BytesMax,
-        KeysOnly = KeysOnly,
-        PlansPages = PlansPages,
+        KeysOnly = KeysOnly || Content == PageContent.Count,
+        PacksRows = Content == PageContent.PackedRows && Delimiter.IsEmpty,
+        CountsRows = Content == PageContent.Count,
+        PlansPages = Content == PageContent.Plan,
+        PlanLimit = Content == PageContent.Plan ? Limit : 0,
+        PlansKeys = Content == PageContent.Plan && KeysOnly,
         Delimiter = UnsafeByteOperations.UnsafeWrap(Delimiter),
         PrefixBytes = Delimiter.IsEmpty ? 0 : PrefixBytes,
         Mode = ReadModes.ToMessage(Mode),
@@ -134,7 +167,8 @@ internal sealed class ScanPageOperation : RegionOperation
             return true;
         }
 
-        Rows = page.Rows;
+        (_rows, _packed) = page.PackedRows.Count > 0 ? (null, ScanRows.Of(page)) : (page.Rows, default(ScanRows));
+        (RowCount, CountedBytes) = (page.Rows.Count + (int)page.Count, page.CountedBytes);
         PageBounds = page.PageBounds;
         Finished = !more && bound.Span.SequenceEqual(Reverse ? Start.Span : End.Span);
         MoveTo(more ? page.NextKey.Memory : bound.Memory);
@@ -148,7 +182,7 @@ internal sealed class ScanPageOperation : RegionOperation
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause) => DescribeEnd(
-        $"scan of [{KeyText.Of(Start.Span)}, {KeyText.Of(End.Span)}){(Reverse ? " in reverse" : "")} {what}",
+        $"{Name} of [{KeyText.Of(Start.Span)}, {KeyText.Of(End.Span)}){(Reverse ? " in reverse" : "")} {what}",
         cause,
         _call!);
 
@@ -183,7 +217,8 @@ internal sealed class ScanPageOperation : RegionOperation
     /// <summary>A level may go on in the next page or region, so the rest of the range begins after it.</summary>
     private void FoldLevels()
     {
-        Rows = [.. Rows.Select(Fold).DistinctBy(static row => row.Key)];
+        _rows = [.. Rows.Select(Fold).DistinctBy(static row => row.Key)];
+        RowCount = _rows.Count;
         if (!Finished && Rows is [.., { Revision: 0 } level] && Start.Span.StartsWith(level.Key.Span))
         {
             Start = KeyOrder.PrefixEnd(level.Key.Span);

@@ -1,71 +1,90 @@
 using System.Runtime.CompilerServices;
-using Kv.Protocol.V1;
+using Kv.Protocol.Scans;
 
 namespace Kv.Client.Core;
 
-/// <summary>Reads a scan page by page, as its caller consumes the rows.</summary>
+/// <param name="Rows">In scan order.</param>
+/// <param name="ReadAt">When they arrived. Their TTLs count from then.</param>
+internal readonly record struct ScannedPage(ScanRows Rows, DateTimeOffset ReadAt);
+
+/// <summary>Reads a scan page by page.</summary>
 internal static class ScanPages
 {
-    public static async IAsyncEnumerable<KeyValueEntry> ReadAsync(
+    /// <summary>Each key and value has its own array, so a caller that keeps one keeps no other in memory.</summary>
+    public static async IAsyncEnumerable<KeyValueEntry> ReadRowsAsync(
+        KvClient client, ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (ScannedPage page in ReadAsync(client, options, cancellationToken).ConfigureAwait(false))
+        {
+            foreach (ScanRow row in page.Rows)
+            {
+                yield return new KeyValueEntry(row.Key.ToArray(), row.Value.ToArray(), row.Revision)
+                {
+                    TimeToLive = Results.ToTimeToLive(row.TtlMs),
+                };
+            }
+        }
+    }
+
+    /// <summary>Only a caller that has taken all of the first page makes it read ahead.</summary>
+    public static async IAsyncEnumerable<ScannedPage> ReadAsync(
         KvClient client, ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         CheckScan(options);
         (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = ScanRange.Of(options);
         long left = options.Limit ?? long.MaxValue;
-        bool finished = left == 0 || (!end.IsEmpty && start.Span.SequenceCompareTo(end.Span) >= 0);
-        while (!finished)
+        if (left == 0 || (!end.IsEmpty && start.Span.SequenceCompareTo(end.Span) >= 0))
         {
-            var page = new ScanPageOperation
-            {
-                Start = start,
-                End = end,
-                Reverse = options.Reverse,
-                Limit = PageLimit(left, options.PageRowsMax),
-                KeysOnly = options.KeysOnly,
-                Mode = options.Mode,
-                Delimiter = options.Delimiter.Memory,
-                PrefixBytes = (uint)options.Prefix.Span.Length,
-            };
-            await client.RunAsync(page, cancellationToken).ConfigureAwait(false);
-            foreach (KeyValue row in page.Rows)
-            {
-                yield return ToEntry(row);
-            }
+            yield break;
+        }
 
+        var range = new PageRequest(start, end) { Reverse = options.Reverse, RowsMax = left };
+        Page<ScannedPage> first = await ReadPageAsync(client, options, range, cancellationToken).ConfigureAwait(false);
+        yield return first.Rows;
+        left -= first.RowCount;
+        if (first.Next is not { } rest || left <= 0)
+        {
+            yield break;
+        }
+
+        IAsyncEnumerable<ScannedPage> pages = client.ReadAhead.ReadAsync(
+            range.From(rest) with { RowsMax = left }, page => ReadPageAsync(client, options, page, cancellationToken));
+        await foreach (ScannedPage page in pages.ConfigureAwait(false))
+        {
+            client.RequireUsable(cancellationToken);
+            yield return page with { Rows = page.Rows.Truncate(left) };
             left -= page.Rows.Count;
-            (start, end) = (page.Start, page.End);
-            finished = page.Finished || left <= 0;
         }
     }
 
-    /// <summary>
-    /// Reads a whole range, with several pages in flight. Rows are converted on arrival, since their TTLs count from
-    /// then.
-    /// </summary>
-    public static IAsyncEnumerable<TRow> ReadAheadAsync<TRow>(
-        KvClient client, KvRange range, Func<KeyValueEntry, TRow> convert, CancellationToken cancellationToken) =>
-        client.ReadAhead
-            .ReadAsync(
-                range.Start.Memory, range.End.Memory, page => ReadPageAsync(client, page, convert, cancellationToken))
-            .SelectMany(static rows => rows);
-
-    private static async ValueTask<Page<TRow>> ReadPageAsync<TRow>(
-        KvClient client, PageRequest request, Func<KeyValueEntry, TRow> convert, CancellationToken cancellationToken)
+    private static async ValueTask<Page<ScannedPage>> ReadPageAsync(
+        KvClient client, ScanOptions options, PageRequest request, CancellationToken cancellationToken)
     {
+        if (request.PlansPages && !options.Delimiter.IsEmpty)
+        {
+            // A bound inside a level would return that level twice.
+            return new Page<ScannedPage>(default, 0, Next: null, []);
+        }
+
         var page = new ScanPageOperation
         {
             Start = request.Start,
             End = request.End,
+            Reverse = request.Reverse,
+            Limit = PageLimit(request.RowsMax, request.PlansPages ? 0 : options.PageRowsMax),
             BytesMax = request.BytesMax,
-            PlansPages = request.PlansPages,
+            Content = request.PlansPages ? PageContent.Plan : PageContent.PackedRows,
+            KeysOnly = options.KeysOnly,
+            Mode = options.Mode,
+            Delimiter = options.Delimiter.Memory,
+            PrefixBytes = (uint)options.Prefix.Span.Length,
         };
         await client.RunAsync(page, cancellationToken).ConfigureAwait(false);
-        ReadOnlyMemory<byte>? next = page.Finished ? default(ReadOnlyMemory<byte>?) : page.Start;
-        return new Page<TRow>([.. page.Rows.Select(row => convert(ToEntry(row)))], next, page.PageBounds);
+        ReadOnlyMemory<byte>? next =
+            page.Finished ? default(ReadOnlyMemory<byte>?) : page.Reverse ? page.End : page.Start;
+        var rows = new ScannedPage(page.Packed, client.Options.Clock.GetUtcNow());
+        return new Page<ScannedPage>(rows, page.RowCount, next, page.PageBounds);
     }
-
-    private static KeyValueEntry ToEntry(KeyValue row) =>
-        new(row.Key.Memory, row.Value.Memory, row.Revision) { TimeToLive = Results.ToTimeToLive(row.TtlMs) };
 
     private static void CheckScan(ScanOptions options)
     {

@@ -116,34 +116,16 @@ internal sealed class WriteOperation : RegionOperation
 
     /// <summary>All mutations of a batch as it is now.</summary>
     public static WriteOperation Batch(
-        WriteBatch batch, int timeoutMs = 0, Action<ClientOperation>? completed = null)
-    {
-        // A stable order: of several mutations of one key the last one added must stay last.
-        var mutations = new Mutation[batch.Count];
-        int[] places = new int[batch.Count];
-        for (int i = 0; i < mutations.Length; i++)
-        {
-            mutations[i] = batch.Mutations[i];
-            places[i] = i;
-        }
-
-        Mutation[] added = [.. mutations];
-        Array.Sort(places, (a, b) =>
-        {
-            int order = added[a].Key.Span.SequenceCompareTo(added[b].Key.Span);
-            return order != 0 ? order : a.CompareTo(b);
-        });
-        for (int i = 0; i < mutations.Length; i++)
-        {
-            mutations[i] = added[places[i]];
-        }
-
-        return new WriteOperation(mutations, isBatch: true, batch.MustBeAtomic)
+        WriteBatch batch, int timeoutMs = 0, Action<ClientOperation>? completed = null) =>
+        new(ByKeys([.. batch.Mutations]), isBatch: true, batch.MustBeAtomic)
         {
             TimeoutMs = timeoutMs,
             Completed = completed,
         };
-    }
+
+    /// <summary>Mutations without conditions, which must not be changed afterwards.</summary>
+    public static WriteOperation Batch(IEnumerable<Mutation> mutations, int timeoutMs) =>
+        new(ByKeys([.. mutations]), isBatch: true) { TimeoutMs = timeoutMs };
 
     /// <summary>What became of each part; meaningful once completed, with or without error.</summary>
     public BatchResult ToResult()
@@ -345,6 +327,18 @@ internal sealed class WriteOperation : RegionOperation
 
     private static WriteOperation Single(Mutation mutation, int timeoutMs, Action<ClientOperation>? completed) =>
         new([mutation], isBatch: false) { TimeoutMs = timeoutMs, Completed = completed };
+
+    /// <summary>A stable order: of several mutations of one key the last one added must stay last.</summary>
+    private static Mutation[] ByKeys(Mutation[] added)
+    {
+        int[] places = [.. Enumerable.Range(0, added.Length)];
+        Array.Sort(places, (a, b) =>
+        {
+            int order = added[a].Key.Span.SequenceCompareTo(added[b].Key.Span);
+            return order != 0 ? order : a.CompareTo(b);
+        });
+        return Array.ConvertAll(places, place => added[place]);
+    }
 
     /// <summary>The parts that the old site has applied are copied to this one, so only the others are sent.</summary>
     private void Resume(ClientPump pump)

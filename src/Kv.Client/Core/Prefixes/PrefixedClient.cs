@@ -124,6 +124,9 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
             .MapAsync(row => row with { Key = prefix.Remove(row.Key) }, CancellationToken.None);
     }
 
+    public override ValueTask<long> CountAsync(KvRange range, CancellationToken cancellationToken = default) =>
+        Inner.CountAsync(prefix.Add(range), cancellationToken);
+
     public override async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
         KvRange range = default, CancellationToken cancellationToken = default)
     {

@@ -71,7 +71,8 @@ internal sealed class ViewReader(
             }
 
             IAsyncEnumerable<IReadOnlyList<ViewRow>> pages = ahead.ReadAsync(
-                keys.Start.Memory, keys.End.Memory, page => ReadPageAsync(part, page, sequences, cancellationToken));
+                new PageRequest(keys.Start.Memory, keys.End.Memory),
+                page => ReadPageAsync(part, page, sequences, cancellationToken));
             await foreach (IReadOnlyList<ViewRow> rows in pages.ConfigureAwait(false))
             {
                 foreach (ViewRow row in rows)
@@ -133,7 +134,7 @@ internal sealed class ViewReader(
         }
     }
 
-    private async ValueTask<Page<ViewRow>> ReadPageAsync(
+    private async ValueTask<Page<IReadOnlyList<ViewRow>>> ReadPageAsync(
         ViewPart part, PageRequest request, bool sequences, CancellationToken cancellationToken)
     {
         var page = new ViewPageOperation
@@ -146,7 +147,7 @@ internal sealed class ViewReader(
             Sequences = sequences,
         };
         page = await run(page, cancellationToken).ConfigureAwait(false);
-        return new Page<ViewRow>(page.Rows, page.NextKey, page.PageBounds);
+        return new Page<IReadOnlyList<ViewRow>>(page.Rows, page.Rows.Count, page.NextKey, page.PageBounds);
     }
 
     private Task<ViewPageOperation> ReadListedAsync(

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Google.Protobuf;
 using Kv.Protocol;
+using Kv.Protocol.Scans;
 using Kv.Protocol.V1;
 using Kv.Server.Admission;
 using Kv.Server.Routing;
@@ -15,13 +16,19 @@ namespace Kv.Server.Http.Api;
 /// <summary>Writes the JSON of responses: one object on one line.</summary>
 internal static class ApiJson
 {
+    /// <summary>A usual row takes so much besides its key and value.</summary>
+    public const int RowBytes = 80;
+
     /// <summary>Control characters other than tab and line ends. Each would take six bytes as text.</summary>
     private static readonly SearchValues<byte> Binary = SearchValues.Create(
         [.. Enumerable.Range(0, ' ').Except(['\t', '\n', '\r']).Append(0x7F).Select(static one => (byte)one)]);
 
+    private static readonly JsonEncodedText Key = JsonEncodedText.Encode("key");
+    private static readonly JsonEncodedText Value = JsonEncodedText.Encode("value");
+
     /// <summary>No response is ever served as HTML.</summary>
     public static Utf8JsonWriter NewWriter(IBufferWriter<byte> target) =>
-        new(target, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        new(target, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
 
     public static void Write(IBufferWriter<byte> target, Action<Utf8JsonWriter> fields)
     {
@@ -113,18 +120,8 @@ internal static class ApiJson
         }
     };
 
-    public static void WriteBytes(this Utf8JsonWriter json, string name, ByteString bytes)
-    {
-        if (Utf8.IsValid(bytes.Span) && !bytes.Span.ContainsAny(Binary))
-        {
-            json.WriteString(name, bytes.Span);
-        }
-        else
-        {
-            json.WriteBase64String(name, bytes.Span);
-            json.WriteString(name + "_encoding", "base64");
-        }
-    }
+    public static void WriteBytes(this Utf8JsonWriter json, string name, ByteString bytes) =>
+        json.WriteBytes(JsonEncodedText.Encode(name), bytes.Span);
 
     public static void WriteObjects<T>(this Utf8JsonWriter json, string name, IEnumerable<T?> items, Action<T> fields)
     {
@@ -156,37 +153,63 @@ internal static class ApiJson
         json.WriteEndArray();
     }
 
-    /// <summary>A level below a delimiter has only a key.</summary>
-    public static void WriteRows(
-        this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly, Func<KeyValue, bool>? isLevel = null) =>
+    public static void WriteRows(this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly) =>
         json.WriteObjects("rows", rows, row =>
         {
-            json.WriteBytes("key", row.Key);
-            if (isLevel?.Invoke(row) != true)
-            {
-                json.WriteState(keysOnly ? null : row.Value, row.Revision, row.TtlMs);
-            }
+            json.WriteBytes(Key, row.Key.Span);
+            json.WriteState(keysOnly ? null : row.Value, row.Revision, row.TtlMs);
         });
+
+    /// <summary>A level below a delimiter has no revision, and is only a key.</summary>
+    public static void WriteRow(this Utf8JsonWriter json, in ScanRow row, bool keysOnly)
+    {
+        json.WriteStartObject();
+        json.WriteBytes(Key, row.Key.Span);
+        if (row.Revision > 0)
+        {
+            if (!keysOnly)
+            {
+                json.WriteBytes(Value, row.Value.Span);
+            }
+
+            json.WriteState(value: null, row.Revision, row.TtlMs);
+        }
+
+        json.WriteEndObject();
+    }
 
     /// <summary>The fields of a key that exists.</summary>
     public static void WriteState(this Utf8JsonWriter json, ByteString? value, ulong revision, ulong ttlMs)
     {
         if (value is not null)
         {
-            json.WriteBytes("value", value);
+            json.WriteBytes(Value, value.Span);
         }
 
         json.WriteRevision(revision);
         if (ttlMs > 0)
         {
-            json.WriteNumber("ttl_ms", ttlMs);
+            json.WriteNumber("ttl_ms"u8, ttlMs);
         }
     }
 
-    private static Task SendAsync(HttpContext http, Action<Utf8JsonWriter> fields, string type)
+    private static void WriteBytes(this Utf8JsonWriter json, JsonEncodedText name, ReadOnlySpan<byte> bytes)
     {
-        var body = new ArrayBufferWriter<byte>();
+        if (Utf8.IsValid(bytes) && !bytes.ContainsAny(Binary))
+        {
+            json.WriteString(name, bytes);
+        }
+        else
+        {
+            json.WriteBase64String(name, bytes);
+            json.WriteString(name.Value + "_encoding", "base64"u8);
+        }
+    }
+
+    private static async Task SendAsync(HttpContext http, Action<Utf8JsonWriter> fields, string type)
+    {
+        using var body = new PooledBuffer();
         Write(body, fields);
-        return http.RespondAsync(body.WrittenMemory, type);
+        await http.RespondAsync(body.WrittenMemory, type);
     }
 }

@@ -136,17 +136,28 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Rout
 
     public ValueTask<JsonFields> CommitJsonAsync(params string[] fields) => JsonAsync(CommitBytesMax, fields);
 
-    private async ValueTask<JsonFields> JsonAsync(int bytesMax, string[] fields)
+    /// <summary>The JSON of a packed request ends with its first line.</summary>
+    public async ValueTask<(JsonFields Fields, RawValues Values)> PackedJsonAsync(params string[] fields)
+    {
+        ReadOnlyMemory<byte> body = await JsonBodyAsync(JsonBytesMax);
+        int length = IsPacked && body.Span.IndexOf((byte)'\n') is var end and >= 0 ? end + 1 : body.Length;
+        return (JsonFields.Parse(body[..length], fields), new RawValues(body[length..]));
+    }
+
+    private async ValueTask<JsonFields> JsonAsync(int bytesMax, string[] fields) =>
+        JsonFields.Parse(await JsonBodyAsync(bytesMax), fields);
+
+    private async ValueTask<ReadOnlyMemory<byte>> JsonBodyAsync(int bytesMax)
     {
         // The largest value fits in base64, and again as a condition.
         bytesMax = Math.Max(bytesMax, 3 * limits.ValueBytesMax);
-        ReadOnlyMemory<byte> body = Body = await BodyAsync(bytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
-        if (body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
+        Body = await BodyAsync(bytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
+        if (Body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
         {
             await call.Port.WaitForTurnAsync();
         }
 
-        return JsonFields.Parse(body, fields);
+        return Body;
     }
 
     /// <summary>A body that the route would ignore is an error. An empty chunked one is none.</summary>

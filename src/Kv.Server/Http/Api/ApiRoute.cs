@@ -24,11 +24,12 @@ internal sealed record ApiRoute(
     /// <summary>Keys and values are in memory as bytes, as text, and escaped in a growing buffer.</summary>
     public const int JsonCopies = 6;
 
-    private static readonly string[] ScanParameters =
-    [
-        "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter", "look_ahead", "packed",
-        "view",
-    ];
+    private static readonly string[] StreamParameters =
+        ["prefix", "start", "end", "limit", "reverse", "keys_only", "continuation", "delimiter", "packed"];
+
+    private static readonly string[] ScanParameters = [.. StreamParameters, "look_ahead", "view"];
+
+    private static readonly string[] CountParameters = ["prefix", "start", "end", "partial"];
 
     private static readonly string[] WatchParameters = ["prefix", "start", "end", "from_now", "keys_only", "cursor"];
 
@@ -39,10 +40,13 @@ internal sealed record ApiRoute(
         new("DELETE", "/v1/keys/", "delete", KeyRoutes.DeleteAsync),
         new("POST", "/v1/add/", "add", KeyRoutes.AddAsync, "by", "ttl_ms"),
         new("POST", "/v1/sequences/", "sequence", KeyRoutes.SequenceAsync, "count"),
-        new("GET", "/v1/scan", "scan", BatchRoutes.ScanAsync, ScanParameters),
-        new("POST", "/v1/scan", "scan", BatchRoutes.ScanAsync, ScanParameters) { Body = RouteBody.Form },
+        .. OfQueryOrForm("/v1/scan", "scan", ScanRoutes.ScanAsync, ScanParameters),
+        .. OfQueryOrForm("/v1/scan-stream", "scan_stream", ScanRoutes.StreamAsync, StreamParameters),
+        .. OfQueryOrForm("/v1/count", "count", ScanRoutes.CountAsync, CountParameters),
         new("DELETE", "/v1/range", "delete_range", BatchRoutes.DeleteRangeAsync, "prefix", "start", "end", "all"),
         OfJson("/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
+        OfJson("/v1/multi-put", "multi_put", BatchRoutes.MultiPutAsync),
+        OfJson("/v1/multi-delete", "multi_delete", BatchRoutes.MultiDeleteAsync),
         OfJson("/v1/batch", "batch", IndependentCalls.RunBatchAsync, "packed"),
         OfJson("/v1/read", "read", TransactionRoutes.ReadAsync),
         OfJson("/v1/transact", "transact", TransactionRoutes.CommitAsync),
@@ -81,6 +85,10 @@ internal sealed record ApiRoute(
         : [.. Query, "timeout_ms"];
 
     public bool Matches(string path) => HasKey ? path.StartsWith(Path, StringComparison.Ordinal) : path == Path;
+
+    private static ApiRoute[] OfQueryOrForm(
+        string path, string operation, Func<ApiRequest, Task> run, string[] query) =>
+        [new("GET", path, operation, run, query), new("POST", path, operation, run, query) { Body = RouteBody.Form }];
 
     private static ApiRoute OfJson(string path, string operation, Func<ApiRequest, Task> run, params string[] query) =>
         new("POST", path, operation, run, query) { Body = RouteBody.Json };

@@ -1,6 +1,4 @@
 using Google.Protobuf;
-using Kv.Client;
-using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
@@ -10,51 +8,6 @@ namespace Kv.Server.Http.Api;
 /// <summary>The routes of several keys.</summary>
 internal static class BatchRoutes
 {
-    private const int RowsDefault = 1_000;
-    private const int RowsMax = 10_000;
-
-    public static async Task ScanAsync(ApiRequest request)
-    {
-        (ByteString start, ByteString end) = request.Range;
-        (bool reverse, bool keysOnly) = (request.Flag("reverse"), request.Flag("keys_only"));
-        ByteString prefix = request.Bytes("prefix") ?? ByteString.Empty;
-        ByteString delimiter = request.Bytes("delimiter") ?? ByteString.Empty;
-        var whole = new ScanOptions { Start = start.Memory, End = end.Memory, Reverse = reverse };
-        ScanOptions? rest = PageToken.Continue(
-            whole with { Prefix = prefix.Memory, Delimiter = delimiter.Memory }, request.Text("continuation"));
-        int limit = (int)(request.Number("limit", 1, RowsMax) ?? RowsDefault);
-        ScanResponse page = rest is null ? new() : await ReadPageAsync(request, new ScanRequest
-        {
-            StartKey = ByteString.CopyFrom(rest.Start.Span),
-            EndKey = ByteString.CopyFrom(rest.End.Span),
-            Reverse = reverse,
-            KeysOnly = keysOnly,
-            Delimiter = delimiter,
-            PrefixBytes = (uint)prefix.Length,
-            Limit = (uint)(request.Flag("look_ahead") ? limit + 1 : limit),
-        });
-        if (page.Rows.Count > limit)
-        {
-            page.Rows.RemoveAt(limit);
-            page.More = true;
-        }
-
-        string? continuation = page.More ? PageToken.After(page.Rows[^1].Key.Span, reverse) : null;
-        if (request.IsPacked)
-        {
-            await request.Http.BetweenHeartbeatsAsync(() =>
-                request.Http.RespondAsync(PackedRows.ToBody(page.Rows, continuation), ResultLine.PackedMediaType));
-            return;
-        }
-
-        await request.Http.RespondAsync(json =>
-        {
-            // Only a level below a delimiter has no revision.
-            json.WriteRows(page.Rows, keysOnly, isLevel: static row => row.Revision == 0);
-            json.WriteString("continuation", continuation);
-        });
-    }
-
     public static async Task DeleteRangeAsync(ApiRequest request)
     {
         // An unset variable in a script must not widen the range.
@@ -80,7 +33,7 @@ internal static class BatchRoutes
     {
         JsonFields body = await request.JsonAsync("keys", "key_encoding", "max_staleness_ms", "view");
         body.RequireNotNull("view");
-        var asked = new MultiGetRequest { Keys = { body.List("keys").Select(key => body.Decode(key, "key")) } };
+        var asked = new MultiGetRequest { Keys = { body.BytesList("key") } };
         if (body.Number("max_staleness_ms", 0) is { } staleness)
         {
             (asked.Mode, asked.MaxStalenessMs) = (ReadMode.ReadIndex, uint.CreateSaturating(staleness));
@@ -96,15 +49,28 @@ internal static class BatchRoutes
         });
     }
 
-    private static async ValueTask<ScanResponse> ReadPageAsync(ApiRequest request, ScanRequest asked)
+    public static async Task MultiPutAsync(ApiRequest request)
     {
-        if (request.Text("view") is not { } view)
+        JsonFields body = await request.CommitJsonAsync("keys", "key_encoding", "values", "value_encoding", "ttl_ms");
+        (List<ByteString> keys, List<ByteString> values) = (body.BytesList("key"), body.BytesList("value"));
+        if (keys.Count != values.Count)
         {
-            return await request.Call.ScanAsync(asked);
+            throw body.Error($"it has {keys.Count} keys and {values.Count} values");
         }
 
-        return asked.Reverse || asked.KeysOnly || !asked.Delimiter.IsEmpty
-            ? throw GatewayException.Invalid("the scan of a view takes none of reverse, keys_only and delimiter")
-            : await ViewRoutes.ViewOf(request, view).ScanAsync(asked);
+        ulong ttlMs = (ulong)(body.Number("ttl_ms", 1) ?? 0);
+        MutationKind kind = ttlMs > 0 ? MutationKind.PutExpiring : MutationKind.Put;
+        IEnumerable<Mutation> puts =
+            keys.Zip(values, (key, value) => new Mutation { Kind = kind, Key = key, Value = value, TtlMs = ttlMs });
+        await request.Call.MultiWriteAsync([.. puts]);
+        await request.Http.RespondEmptyAsync();
+    }
+
+    public static async Task MultiDeleteAsync(ApiRequest request)
+    {
+        JsonFields body = await request.CommitJsonAsync("keys", "key_encoding");
+        await request.Call.MultiWriteAsync(
+            body.BytesList("key").ConvertAll(static key => new Mutation { Kind = MutationKind.Delete, Key = key }));
+        await request.Http.RespondEmptyAsync();
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Google.Protobuf;
 using Kv.Server.Routing;
 using Call = Kv.Server.Routing.IndependentCall<Kv.Server.Http.Api.ResultLine>;
 
@@ -17,7 +18,7 @@ internal static class IndependentCalls
     private static readonly string[] OnceFields = ["idempotency_key", "first_sent"];
     private static readonly string[] KeyFields = ["op", "key", "key_encoding"];
     private static readonly string[] WriteFields = [.. KeyFields, "if", .. OnceFields];
-    private static readonly string[] ValueFields = [.. WriteFields, "value", "value_encoding"];
+    private static readonly string[] ValueFields = [.. WriteFields, "value", "value_encoding", RawValues.Field];
     private static readonly string[] JobFields = ["op", "job"];
 
     /// <summary>The fields of each op of a batch.</summary>
@@ -32,7 +33,7 @@ internal static class IndependentCalls
         ["touch"] = [.. WriteFields, "ttl_ms"],
         ["sequence"] = [.. WriteFields, "count"],
         ["reset_sequence"] = [.. WriteFields, "to"],
-        ["enqueue"] = [.. JobRoutes.EnqueueFields, .. OnceFields],
+        ["enqueue"] = [.. JobRoutes.EnqueueFields, .. OnceFields, RawValues.Field],
         ["claim"] = [.. JobFields, "alone"],
         ["complete"] = JobFields,
         ["fail"] = [.. JobFields, "error"],
@@ -55,14 +56,19 @@ internal static class IndependentCalls
 
     private static async Task RunAsync(ApiRequest request, Dictionary<string, string[]> fieldsByOp)
     {
-        JsonFields body = await request.JsonAsync("calls");
+        (JsonFields body, RawValues values) = await request.PackedJsonAsync("calls");
 
         // One more than the limit makes it fail.
         Call[] calls =
         [
             .. body.List("calls").Take(MultiplexedCalls.CallsMax + 1)
-                .Select((element, index) => Parse(element, $"calls[{index}]", fieldsByOp, request)),
+                .Select((call, index) => Parse(call, values.TakeFor(call), $"calls[{index}]", fieldsByOp, request)),
         ];
+        if (calls.Length <= MultiplexedCalls.CallsMax)
+        {
+            values.RequireAllTaken();
+        }
+
         var batch = new MultiplexedCalls<ResultLine>(
             request.Router, request.Http, "http", request.Call.TimeoutMs, request.Http.RequestAborted)
         {
@@ -82,11 +88,12 @@ internal static class IndependentCalls
 
     /// <summary>A malformed call fails by itself, since the others may be those of other callers.</summary>
     private static Call Parse(
-        JsonElement element, string place, Dictionary<string, string[]> fieldsByOp, ApiRequest request)
+        JsonElement element, ByteString? raw, string place, Dictionary<string, string[]> fieldsByOp, ApiRequest request)
     {
         try
         {
-            return ToCall(JsonFields.OfOperation(element, place, fieldsByOp), request);
+            (string op, JsonFields fields) = JsonFields.OfOperation(element, place, fieldsByOp);
+            return ToCall(op, fields.WithRawValue(raw), request);
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
         {
@@ -94,9 +101,8 @@ internal static class IndependentCalls
         }
     }
 
-    private static Call ToCall((string Op, JsonFields Fields) asked, ApiRequest request)
+    private static Call ToCall(string op, JsonFields fields, ApiRequest request)
     {
-        (string op, JsonFields fields) = asked;
         fields.RequireNotNull("idempotency_key");
         Call call = op switch
         {

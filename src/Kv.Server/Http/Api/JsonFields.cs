@@ -32,6 +32,9 @@ internal readonly struct JsonFields
         }
     }
 
+    /// <summary>The field value, if it has come as raw bytes.</summary>
+    private ByteString? RawValue { get; init; }
+
     /// <summary>Reads an object whose field op says which other fields it may have.</summary>
     public static (string Op, JsonFields Fields) OfOperation(
         JsonElement element, string place, IReadOnlyDictionary<string, string[]> fieldsByOp)
@@ -81,6 +84,10 @@ internal readonly struct JsonFields
 
     public GatewayException Error(string why) => GatewayException.Invalid($"{_place}: {why}");
 
+    public JsonFields WithRawValue(ByteString? value) => value is not null && Has("value")
+        ? throw Error("give either value or raw")
+        : this with { RawValue = value };
+
     public string? Text(string name) => Find(name) is { } field ? TextOf(field, name) : null;
 
     public string RequiredText(string name) => Text(name) ?? throw Error($"{name} is missing");
@@ -89,7 +96,8 @@ internal readonly struct JsonFields
 
     public bool Has(string name) => Find(name) is not null;
 
-    public ByteString? Bytes(string name) => Find(name) is { } field ? Decode(field, name) : null;
+    public ByteString? Bytes(string name) =>
+        Find(name) is { } field ? Decode(field, name, Text(name + "_encoding")) : name == "value" ? RawValue : null;
 
     public long? Number(string name, long min) => Find(name) is not { } field ? null
         : WholeNumber.Parse(DigitsOf(field, name)) is { } number && number >= min ? number
@@ -128,10 +136,15 @@ internal readonly struct JsonFields
     public JsonFields? Object(string name, string[] known) =>
         Find(name) is { } field ? new JsonFields(field, $"{_place}.{name}", known) : null;
 
-    /// <summary>Decodes a key or value as the field NAME_encoding says.</summary>
-    public ByteString Decode(JsonElement field, string name)
+    /// <summary>Decodes the list NAMEs as the field NAME_encoding says.</summary>
+    public List<ByteString> BytesList(string name)
     {
-        string? encoding = Text(name + "_encoding");
+        (JsonFields fields, string? encoding) = (this, Text(name + "_encoding"));
+        return [.. List(name + "s").Select(one => fields.Decode(one, name, encoding))];
+    }
+
+    private ByteString Decode(JsonElement field, string name, string? encoding)
+    {
         if (encoding == "base64" && field.ValueKind == JsonValueKind.String)
         {
             return field.TryGetBytesFromBase64(out byte[]? bytes)

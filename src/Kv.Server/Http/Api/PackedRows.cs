@@ -2,8 +2,7 @@
 // parses no JSON for a row, and decodes no base64.
 using System.Buffers;
 using System.Buffers.Binary;
-using Google.Protobuf;
-using Kv.Protocol.V1;
+using Kv.Protocol.Scans;
 
 namespace Kv.Server.Http.Api;
 
@@ -12,33 +11,33 @@ internal static class PackedRows
     /// <summary>The offsets of key, value and end with 4 bytes each, and then revision and TTL with 8.</summary>
     private const int RecordBytes = 28;
 
-    private const int LineBytes = 128;
-
-    public static ReadOnlyMemory<byte> ToBody(IList<KeyValue> rows, string? continuation)
+    /// <param name="body">Gets the page's line and its raw bytes.</param>
+    /// <param name="rows">The page.</param>
+    /// <param name="rowBytes">Of all its keys and values.</param>
+    /// <param name="continuation">Null = it is the last page.</param>
+    public static void Write(IBufferWriter<byte> body, ScanRows rows, int rowBytes, string? continuation)
     {
-        int length = rows.Sum(static row => RecordBytes + row.Key.Length + row.Value.Length);
-        var body = new ArrayBufferWriter<byte>(LineBytes + (continuation?.Length ?? 0) + length);
+        int length = (rows.Count * RecordBytes) + rowBytes;
         ApiJson.Write(body, json =>
         {
-            json.WriteNumber("count", rows.Count);
-            json.WriteString("continuation", continuation);
-            json.WriteNumber("raw", length);
+            json.WriteNumber("count"u8, rows.Count);
+            json.WriteString("continuation"u8, continuation);
+            json.WriteNumber("raw"u8, length);
         });
         Write(rows, body.GetSpan(length));
         body.Advance(length);
-        return body.WrittenMemory;
     }
 
-    private static void Write(IList<KeyValue> rows, Span<byte> raw)
+    private static void Write(ScanRows rows, Span<byte> raw)
     {
         Span<byte> record = raw;
         int end = rows.Count * RecordBytes;
-        foreach (KeyValue row in rows)
+        foreach (ScanRow row in rows)
         {
             BinaryPrimitives.WriteInt32LittleEndian(record, end);
-            end = Append(row.Key, raw, end);
+            end = Append(row.Key.Span, raw, end);
             BinaryPrimitives.WriteInt32LittleEndian(record[4..], end);
-            end = Append(row.Value, raw, end);
+            end = Append(row.Value.Span, raw, end);
             BinaryPrimitives.WriteInt32LittleEndian(record[8..], end);
             BinaryPrimitives.WriteUInt64LittleEndian(record[12..], row.Revision);
             BinaryPrimitives.WriteUInt64LittleEndian(record[20..], row.TtlMs);
@@ -46,9 +45,9 @@ internal static class PackedRows
         }
     }
 
-    private static int Append(ByteString part, Span<byte> raw, int end)
+    private static int Append(ReadOnlySpan<byte> part, Span<byte> raw, int end)
     {
-        part.Span.CopyTo(raw[end..]);
+        part.CopyTo(raw[end..]);
         return end + part.Length;
     }
 }

@@ -8,10 +8,14 @@ namespace Kv.Server.Http.Api;
 /// </summary>
 internal static class RevisionText
 {
+    private const int DigitsMax = 20;
+
     public static void WriteRevision(this Utf8JsonWriter json, ulong revision)
     {
-        json.WriteNumber("revision", revision);
-        json.WriteString("revision_string", $"{revision}");
+        Span<byte> digits = stackalloc byte[DigitsMax];
+        revision.TryFormat(digits, out int length, provider: CultureInfo.InvariantCulture);
+        json.WriteNumber("revision"u8, revision);
+        json.WriteString("revision_string"u8, digits[..length]);
     }
 
     public static void WriteToken(this Utf8JsonWriter json, ulong token)

@@ -27,7 +27,7 @@ internal static class TransactionRoutes
     public static async Task ReadAsync(ApiRequest request)
     {
         JsonFields body = await request.CommitJsonAsync("keys", "key_encoding", "ranges", "operations", "turn");
-        ByteString[] keys = [.. body.OptionalList("keys").Select(key => body.Decode(key, "key"))];
+        ByteString[] keys = body.Has("keys") ? [.. body.BytesList("key")] : [];
         ScanShape[] ranges =
             [.. body.OptionalList("ranges").Take(Limits.TransactionRangesMax + 1).Select(ToScan)];
         var writes = new PendingWrites(
