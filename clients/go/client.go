@@ -138,9 +138,35 @@ func (c *Client) DeleteRange(ctx context.Context, keys Range) error {
 	}
 	bounds := keys.form()
 	maps.DeleteFunc(bounds, func(_ string, bound []string) bool { return bound[0] == "" })
-	deletion := newCall("/v1/range?"+cmp.Or(bounds.Encode(), "all=true")+"&", url.Values{})
-	deletion.method, deletion.isWrite = http.MethodDelete, true
+	deletion := newUnrepeatedWrite("/v1/range?"+cmp.Or(bounds.Encode(), "all=true")+"&", url.Values{})
+	deletion.method = http.MethodDelete
 	_, err := c.session.run(ctx, deletion)
+	return err
+}
+
+// MultiPut sets up to 10,000 keys, and takes only the option [TTL]. It is faster than a transaction, but not atomic:
+// after [ErrInDoubt], any of the keys may be set.
+func (c *Client) MultiPut(ctx context.Context, rows map[string][]byte, options ...WriteOption) error {
+	keys, values := make([]string, 0, len(rows)), make([][]byte, 0, len(rows))
+	for key, value := range rows {
+		if value == nil {
+			value = []byte{}
+		}
+		keys, values = append(keys, key), append(values, value)
+	}
+	given := newOperation("", "", options)
+	if given.KeepsTTL || given.If != nil {
+		return failure(ErrInvalid, "MultiPut takes only the option TTL")
+	}
+	body := keysObject(keys)
+	maps.Copy(body, object{"values": values, "value_encoding": encoding, "ttl_ms": given.TTL})
+	_, err := c.session.run(ctx, newUnrepeatedWrite("/v1/multi-put?", body))
+	return err
+}
+
+// MultiDelete deletes up to 10,000 keys. It is not atomic: after [ErrInDoubt], any of them may be deleted.
+func (c *Client) MultiDelete(ctx context.Context, keys []string) error {
+	_, err := c.session.run(ctx, newUnrepeatedWrite("/v1/multi-delete?", keysObject(keys)))
 	return err
 }
 
@@ -154,35 +180,39 @@ func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration, condi
 func (c *Client) Add(ctx context.Context, key string, by int64, options ...WriteOption) (int64, error) {
 	add := newOperation("add", key, options)
 	add.By = &by
-	return c.count(ctx, add)
+	return c.writeForNumber(ctx, add)
 }
 
 // Append returns the value's new length. The key keeps its TTL.
 func (c *Client) Append(ctx context.Context, key string, more []byte, options ...WriteOption) (int64, error) {
-	return c.count(ctx, newOperation("append", key, options).withValue(more))
+	return c.writeForNumber(ctx, newOperation("append", key, options).withValue(more))
 }
 
 // NextSequence allocates numbers of the key's sequence, which starts at 0, and returns the first. A count of 0 only
 // reads it.
 func (c *Client) NextSequence(ctx context.Context, key string, count int64) (int64, error) {
-	return c.count(ctx, newOperation("sequence", key, []WriteOption{func(o *operation) { o.Count = &count }}))
+	next := newOperation("sequence", key, nil)
+	next.Count = &count
+	return c.writeForNumber(ctx, next)
 }
 
 // ResetSequence sets the sequence's next number, and returns the previous one. Numbers may repeat.
 func (c *Client) ResetSequence(ctx context.Context, key string, to int64) (int64, error) {
-	return c.count(ctx, newOperation("reset_sequence", key, []WriteOption{func(o *operation) { o.To = &to }}))
+	reset := newOperation("reset_sequence", key, nil)
+	reset.To = &to
+	return c.writeForNumber(ctx, reset)
 }
 
 // write returns an empty message with an error.
 func (c *Client) write(ctx context.Context, one *operation) (*message, error) {
-	result, err := c.session.run(ctx, newWrite(batchRoute, one))
+	result, err := c.session.run(ctx, newBatchWrite(one))
 	if err != nil || !result.Applied {
 		return &message{}, cmp.Or(err, ErrConditionFailed)
 	}
 	return result, nil
 }
 
-func (c *Client) count(ctx context.Context, one *operation) (int64, error) {
+func (c *Client) writeForNumber(ctx context.Context, one *operation) (int64, error) {
 	result, err := c.write(ctx, one)
 	if result.Number == nil {
 		return 0, cmp.Or(err, failure(ErrInDoubt, "it took effect, but its result is lost"))

@@ -48,11 +48,11 @@ type attempt struct {
 }
 
 func (e *exchange) hasRoomFor(c *call) bool {
-	return len(e.open) > 0 && len(e.open) < callsMax && e.byteCount+len(c.body) <= sharedBytesMax
+	return len(e.open) > 0 && len(e.open) < callsMax && e.byteCount+c.byteCount() <= sharedBytesMax
 }
 
 func (e *exchange) join(c *call) {
-	e.open, e.byteCount = append(e.open, c), e.byteCount+len(c.body)
+	e.open, e.byteCount = append(e.open, c), e.byteCount+c.byteCount()
 	if !e.hasRoomFor(c) {
 		notify(e.gathered)
 	}
@@ -160,7 +160,11 @@ func (e *exchange) sharedBody() []byte {
 		}
 		body = append(body, "},"...)
 	}
-	return append(body[:len(body)-1], "]}"...)
+	body = append(body[:len(body)-1], "]}\n"...)
+	for _, c := range e.open {
+		body = append(body, c.raw...)
+	}
+	return body
 }
 
 // read locks.
@@ -184,7 +188,7 @@ func (e *exchange) read(one *attempt) {
 	}
 }
 
-// take returns whether a watch has taken the connection.
+// take returns whether the caller of a stream has taken the connection.
 func (e *exchange) take(one *attempt, next *message) bool {
 	concerned := one.pending
 	if next.Index != nil {
@@ -199,7 +203,7 @@ func (e *exchange) take(one *attempt, next *message) bool {
 	if cmp.Or(one.pending...) == nil {
 		e.attempts = slices.DeleteFunc(e.attempts, func(other *attempt) bool { return other == one })
 	}
-	if isResult && e.first.route == watchRoute {
+	if isResult && e.first.isStream() {
 		calls[0].stream = one.connection
 	}
 	if isResult {
@@ -207,7 +211,7 @@ func (e *exchange) take(one *attempt, next *message) bool {
 	} else if !next.Problem.isOutcome() {
 		e.fail(calls, next.Problem, one.store)
 	}
-	return isResult && e.first.route == watchRoute
+	return isResult && e.first.isStream()
 }
 
 func (e *exchange) abandon(one *attempt, cause error, hasSent bool) {

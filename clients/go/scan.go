@@ -103,35 +103,75 @@ func (c *Client) scan(
 	setFlags(form, map[string]bool{
 		"packed": true, "reverse": shape.isReverse, "keys_only": shape.isKeysOnly, "look_ahead": looksAhead,
 	})
-	for left, most := shape.limit, firstPageRows; left != 0; most = pageRows {
-		form.Set("limit", strconv.Itoa(min(left, most)))
+	left, isStopped := shape.limit, false
+	deliver := func(page *message) bool {
+		rows := unpack(page)
+		for index := 0; index < len(rows) && !isStopped; index++ {
+			isStopped = !take(&rows[index])
+		}
+		if token, left = page.Continuation, left-page.Count; token == "" || isStopped {
+			left = 0
+		}
+		return left != 0
+	}
+	for most := firstPageRows; left != 0; most = pageRows {
+		// After its first page, a long scan is a stream. If that fails, a new request meets the failure if it lasts.
+		route, rows := "/v1/scan?", min(left, most)
+		if most == pageRows && left > most && !looksAhead && shape.view == "" {
+			route, rows = streamRoute, left
+		}
+		form.Set("limit", strconv.Itoa(rows))
 		form.Set("continuation", token)
-		page, err := c.session.run(ctx, newCall("/v1/scan?", form))
+		request := newCall(route, form)
+		page, err := c.session.run(ctx, request)
 		if err != nil {
 			return "", err
+		} else if request.stream == nil {
+			deliver(page)
+			continue
 		}
-		for index := range page.Count {
-			if !take(unpack(page.raw, index)) {
-				return "", nil
+		c.follow(ctx, request, page, func(page *message) bool {
+			goesOn := deliver(page)
+			if !goesOn && !isStopped {
+				request.stream.finish()
 			}
-		}
-		token = page.Continuation
-		left -= page.Count
-		if token == "" {
-			break
-		}
+			return goesOn
+		})
 	}
 	return token, nil
 }
 
-// unpack reads a row of a packed page.
-func unpack(raw []byte, index int) *Entry {
-	record, order := raw[index*recordBytes:], binary.LittleEndian
-	start, middle, end := order.Uint32(record), order.Uint32(record[4:]), order.Uint32(record[8:])
-	return &Entry{
-		Key:      string(raw[start:middle]),
-		Value:    raw[middle:end:end],
-		Revision: order.Uint64(record[12:]),
-		TTL:      time.Duration(order.Uint64(record[20:])) * time.Millisecond,
+// Count counts the keys of a range in the stores. It is no snapshot.
+func (c *Client) Count(ctx context.Context, keys Range) (total int64, err error) {
+	form := keys.form()
+	form.Set("partial", "")
+	// A long count comes in parts, each with the client's timeout.
+	for {
+		request := newCall("/v1/count?", form)
+		request.hasHeartbeats = true
+		part, err := c.session.run(ctx, request)
+		if err != nil {
+			return 0, err
+		}
+		if total += int64(part.Count); part.Next == "" {
+			return total, nil
+		}
+		form.Set("start", string(decoded(&part.Next, part.NextEncoding)))
 	}
+}
+
+// unpack reads the rows of a packed page.
+func unpack(page *message) []Entry {
+	rows, raw, order := make([]Entry, page.Count), page.raw, binary.LittleEndian
+	for index := range rows {
+		record := raw[index*recordBytes:]
+		start, middle, end := order.Uint32(record), order.Uint32(record[4:]), order.Uint32(record[8:])
+		rows[index] = Entry{
+			Key:      string(raw[start:middle]),
+			Value:    raw[middle:end:end],
+			Revision: order.Uint64(record[12:]),
+			TTL:      time.Duration(order.Uint64(record[20:])) * time.Millisecond,
+		}
+	}
+	return rows
 }

@@ -32,6 +32,8 @@ const (
 type call struct {
 	method, route string
 	body          []byte
+	// raw is the value of a call of a batch, which follows the batch's JSON.
+	raw []byte
 	// An urgent call keeps or ends work that has begun, and does not wait for the limit of requests.
 	isUrgent, isWrite bool
 	// A call that may wait long at a healthy store must not look silent.
@@ -51,7 +53,7 @@ type call struct {
 	token   string
 	store   *store
 	outcome chan *message
-	// stream is that of a watch, after its first batch.
+	// stream is the connection of a stream, after its first line.
 	stream    *connection
 	isInDoubt bool
 	// reasons has the last failure at each seed.
@@ -75,8 +77,37 @@ func newWrite(route string, body any) *call {
 	return c
 }
 
+// newUnrepeatedWrite is for a write that takes no idempotency key, so a copy could replace later writes.
+func newUnrepeatedWrite(route string, body any) *call {
+	c := newCall(route, body)
+	c.isWrite = true
+	return c
+}
+
+// newBatchWrite sends the operation's value as raw bytes.
+func newBatchWrite(one *operation) *call {
+	var raw []byte
+	if one.Value != nil {
+		raw = *one.Value
+		length := len(raw)
+		one.Value, one.ValueEncoding, one.RawLength = nil, "", &length
+	}
+	c := newWrite(batchRoute, one)
+	c.raw = raw
+	return c
+}
+
+func (c *call) byteCount() int {
+	return len(c.body) + len(c.raw)
+}
+
 func (c *call) isShared() bool {
 	return c.route == batchRoute || c.route == renewRoute
+}
+
+// isStream tells whether its caller reads the lines after the first by itself.
+func (c *call) isStream() bool {
+	return c.route == watchRoute || c.route == streamRoute
 }
 
 func (c *call) isLasting() bool {

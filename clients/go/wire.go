@@ -16,7 +16,9 @@ const (
 	batchRoute = "/v1/batch?packed&"
 	renewRoute = "/v1/renew?"
 	watchRoute = "/v1/watch?"
-	encoding   = "base64"
+	// streamRoute is that of the pages of a long scan.
+	streamRoute = "/v1/scan-stream?"
+	encoding    = "base64"
 )
 
 type object = map[string]any
@@ -28,6 +30,7 @@ type operation struct {
 	KeyEncoding   string  `json:"key_encoding,omitempty"`
 	Value         *[]byte `json:"value,omitempty"`
 	ValueEncoding string  `json:"value_encoding,omitempty"`
+	RawLength     *int    `json:"raw,omitempty"`
 	TTL           *int64  `json:"ttl_ms,omitempty"`
 	KeepsTTL      bool    `json:"keep_ttl,omitempty"`
 	If            object  `json:"if,omitempty"`
@@ -121,6 +124,8 @@ type message struct {
 	raw                               []byte
 	Count                             int
 	Continuation, Proof, View, Cursor string
+	Next                              string
+	NextEncoding                      string `json:"next_encoding"`
 	Turn                              *string
 	Changes                           []row
 	IsCurrent                         bool `json:"is_current"`

@@ -81,6 +81,11 @@ public sealed class ConformanceDriver(KvClient kv, TextWriter output)
         ("delete_range", [var prefix]) => await DoneAsync(kv.DeleteRangeAsync(KvRange.Prefix(prefix)).AsTask()),
         ("batch", _) =>
             await DoneAsync(kv.BatchAsync(words.Aggregate(new WriteBatch(), (all, key) => all.Put(key, ""))).AsTask()),
+        ("multi_put", _) =>
+            await DoneAsync(kv.BatchAsync(words.Aggregate(new WriteBatch(), (all, key) => all.Put(key, key))).AsTask()),
+        ("multi_delete", _) =>
+            await DoneAsync(kv.BatchAsync(words.Aggregate(new WriteBatch(), (all, key) => all.Delete(key))).AsTask()),
+        ("count", [var prefix]) => await kv.CountAsync(KvRange.Prefix(prefix)),
         ("increment", [var key, var copy]) => await kv.TransactAsync(tx => IncrementAsync(tx, key, copy)),
         ("book", [var room, var guest]) => await kv.TransactAsync(tx => BookAsync(tx, room, guest)),
         ("lock", [var name, var ttl]) =>

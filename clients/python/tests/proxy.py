@@ -30,7 +30,9 @@ class Proxy(ThreadingHTTPServer):
         self.socket.close()
 
     def call_counts(self):
-        return [len(json.loads(body)["calls"]) for path, body in self.requests if path == "/v1/batch"]
+        return [
+            len(json.loads(body.partition(b"\n")[0])["calls"]) for path, body in self.requests if path == "/v1/batch"
+        ]
 
 
 def losing(losses):

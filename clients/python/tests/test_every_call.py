@@ -36,6 +36,9 @@ ROWS = {
     "batch": ({"batch": "BATCH"}, b"2"),
     "compare_and_delete": ({"key": "KEY", "expected": "1"}, None),
     "delete_range": ({"prefix": "KEY"}, None),
+    "multi_put": ({"rows": "ROWS", "ttl": 600}, b"2"),
+    "multi_delete": ({"keys": ["KEY"]}, None),
+    "count": ({"prefix": "KEY", "start": "", "end": ""}, b"1"),
     "get_sequence": ({"key": "KEY"}, b"1"),
     "reset_sequence": ({"key": "KEY", "to": 5}, b"1"),
     "scan_page": (
@@ -92,7 +95,7 @@ def methods_of(owner):
 def arguments_of(owner, name, key):
     """The row's arguments that the method has; a transaction's methods lack some."""
     names = list(inspect.signature(getattr(owner, name)).parameters)[1:]
-    values = {"KEY": key, "LOCK": key + "/lock", "FUNCTION": lambda tx: tx.put(key, "2")}
+    values = {"KEY": key, "ROWS": [(key, "2")], "LOCK": key + "/lock", "FUNCTION": lambda tx: tx.put(key, "2")}
     values["BATCH"] = kvstore.WriteBatch().put(key, "2")
     given = ROWS[name][0]
     return {one: [key] if one == "keys" else values.get(given[one], given[one]) for one in names}

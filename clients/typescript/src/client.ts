@@ -3,16 +3,18 @@ import { ensure, KvError } from "./errors.js";
 import type { Handler } from "./job.js";
 import { Holder, type Lock, type LockOptions } from "./lock.js";
 import { type EnqueueOptions, newJob } from "./queue.js";
-import { multiGet, type Page, SCAN_OPTIONS, type ScanOptions, scan } from "./scan.js";
+import { count, multiGet, type Page, SCAN_OPTIONS, type ScanOptions, scan, toKeys } from "./scan.js";
 import { type CallOptions, type ClientOptions, Session } from "./session.js";
 import { type Transaction, transact } from "./transaction.js";
 import {
+  base64,
   checkOptions,
   type Data,
   Entry,
   type Keys,
   operation,
   type PutOptions,
+  putFields,
   Range,
   rangeFields,
   toBytes,
@@ -84,7 +86,7 @@ export class Client implements Disposable {
 
   /** Returns the key's new revision. */
   async put(key: Data, value: Data, options?: PutOptions & CallOptions): Promise<bigint> {
-    return BigInt((await this.#write("put", key, valueFields(value, options), options)).revision_string);
+    return BigInt((await this.#write("put", key, putFields(options), options, copyOf(value))).revision_string);
   }
 
   async putJson(key: Data, document: unknown, options?: PutOptions & CallOptions): Promise<bigint> {
@@ -98,13 +100,13 @@ export class Client implements Disposable {
     value: Data,
     options?: PutOptions & CallOptions,
   ): Promise<boolean> {
-    return (await this.#write("put", key, { ...valueFields(value, options), if: condition(expected) }, options))
-      .applied;
+    const fields = { ...putFields(options), if: condition(expected) };
+    return (await this.#write("put", key, fields, options, copyOf(value))).applied;
   }
 
   /** Returns the previous value, or undefined if the key was absent. */
   async getAndPut(key: Data, value: Data, options?: CallOptions): Promise<Buffer | undefined> {
-    const { previous } = await this.#write("get_and_put", key, valueFields(value), options);
+    const { previous } = await this.#write("get_and_put", key, {}, options, copyOf(value));
     if (previous === null) return undefined;
     if (previous && "value" in previous) return bytesIn(previous, "value");
     throw new KvError("in_doubt", "the key was set, but its previous value is lost");
@@ -127,6 +129,28 @@ export class Client implements Disposable {
     await this.#session.call(route, "", { isWrite: true, signal });
   }
 
+  /** Sets up to 10,000 keys. It is faster than a transaction, but not atomic: after `in_doubt`, any may be set. */
+  async multiPut(rows: Iterable<readonly [Data, Data]>, options: { ttlMs?: number } & CallOptions = {}): Promise<void> {
+    checkOptions(options, "ttlMs", "signal");
+    ensure(Symbol.iterator in Object(rows), "give a Map, or pairs of key and value such as those of Object.entries");
+    const pairs = [...rows];
+    ensure(pairs.every(isPair), "each row is a pair of key and value");
+    const values = { values: pairs.map((pair) => base64(pair[1])), value_encoding: "base64" };
+    const keys = pairs.map((pair) => pair[0]);
+    await this.#writeKeys("/v1/multi-put?", keys, { ...values, ttl_ms: ttlField(options.ttlMs) }, options);
+  }
+
+  /** Deletes up to 10,000 keys. It is not atomic: after `in_doubt`, any of them may be deleted. */
+  async multiDelete(keys: readonly Data[], options: CallOptions = {}): Promise<void> {
+    await this.#writeKeys("/v1/multi-delete?", toKeys(keys), {}, options);
+  }
+
+  /** Counts in the stores. It is no snapshot. */
+  async count(keys: Keys, options: CallOptions = {}): Promise<number> {
+    checkOptions(options, "signal");
+    return count(this.#session, keys, options);
+  }
+
   /** Restarts the key's TTL if it is as expected. */
   async touch(key: Data, expected: NonNullable<Expected>, ttlMs: number, options?: CallOptions): Promise<boolean> {
     return (await this.#write("touch", key, { ttl_ms: ttlField(ttlMs), if: condition(expected) }, options)).applied;
@@ -135,28 +159,31 @@ export class Client implements Disposable {
   /** Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL. */
   async add(key: Data, by: number | bigint = 1, options: { ttlMs?: number } & CallOptions = {}): Promise<bigint> {
     checkOptions(options, "ttlMs", "signal");
-    return this.#count("add", key, { by: toDigits(by), ttl_ms: ttlField(options.ttlMs) }, options);
+    return this.#writeForNumber("add", key, { by: toDigits(by), ttl_ms: ttlField(options.ttlMs) }, options);
   }
 
   /** Returns the value's new length. The key keeps its TTL. */
   async append(key: Data, more: Data, options?: CallOptions): Promise<number> {
-    return Number(await this.#count("append", key, valueFields(more), options));
+    return Number(await this.#writeForNumber("append", key, valueFields(more), options));
   }
 
   /** Allocates numbers of the key's sequence, which starts at 0, and returns the first. A count of 0 only reads it. */
   async nextSequence(key: Data, count: number | bigint = 1, options?: CallOptions): Promise<bigint> {
-    return this.#count("sequence", key, { count: toDigits(count) }, options);
+    return this.#writeForNumber("sequence", key, { count: toDigits(count) }, options);
   }
 
   /** Sets the sequence's next number, and returns the previous one. Numbers may repeat. */
   async resetSequence(key: Data, to: number | bigint, options?: CallOptions): Promise<bigint> {
-    return this.#count("reset_sequence", key, { to: toDigits(to) }, options);
+    return this.#writeForNumber("reset_sequence", key, { to: toDigits(to) }, options);
   }
 
   /** Reads a page at a time, so it is no snapshot. */
   async *scan(keys: Keys, options: ScanOptions = {}): AsyncGenerator<Entry> {
     checkOptions(options, ...SCAN_OPTIONS);
-    for await (const page of scan(this.#session, keys, options)) yield* page.rows;
+    for await (const page of scan(this.#session, keys, options)) {
+      // With `yield*`, each row would pass through two further promises.
+      for (const row of page.rows) yield row;
+    }
   }
 
   /** Returns up to `limit` rows, by default 100, which follow the token of the previous page. */
@@ -226,15 +253,30 @@ export class Client implements Disposable {
     await new Worker(this.#session, this.#crowd, queue, handler, options).run();
   }
 
-  #write(op: string, key: Data, fields: Fields, options?: CallOptions): Promise<Message> {
-    return this.#session.call(BATCH, operation(op, key, fields), { isWrite: true, signal: options?.signal });
+  #write(op: string, key: Data, fields: Fields, options?: CallOptions, raw?: Buffer): Promise<Message> {
+    const write = operation(op, key, { ...fields, raw: raw?.length });
+    return this.#session.call(BATCH, write, { isWrite: true, raw, signal: options?.signal });
   }
 
-  async #count(op: string, key: Data, fields: Fields, options?: CallOptions): Promise<bigint> {
+  async #writeKeys(target: string, keys: Data[], more: Fields, { signal }: CallOptions): Promise<void> {
+    const body = { keys: keys.map(base64), key_encoding: "base64", ...more };
+    await this.#session.call({ target, isNeverCopied: true }, body, { isWrite: true, signal });
+  }
+
+  async #writeForNumber(op: string, key: Data, fields: Fields, options?: CallOptions): Promise<bigint> {
     const { number } = await this.#write(op, key, fields, options);
     if (number === undefined) throw new KvError("in_doubt", "the write took effect, but its result is lost");
     return BigInt(number);
   }
+}
+
+/** The caller may change its array while the call waits or is retried. */
+function copyOf(value: Data): Buffer {
+  return value instanceof Uint8Array ? Buffer.from(value) : toBytes(value);
+}
+
+function isPair(row: unknown): boolean {
+  return Array.isArray(row) && row.length === 2;
 }
 
 function condition(expected: Expected): Fields {

@@ -80,6 +80,12 @@ export class Connection {
     this.#request.setTimeout(silenceMs, () => this.#request.destroy(new Error("no response in time")));
   }
 
+  /** Only a response that was read to its end leaves its connection to the next request. */
+  async finish(silenceMs: number): Promise<void> {
+    this.endAfterSilence(silenceMs);
+    if (!(await this.messages.next().catch(() => undefined))?.done) this.close();
+  }
+
   /** In pieces, so that a narrow line does not look silent. */
   #write(rest: Buffer): void {
     this.movedAt = now();

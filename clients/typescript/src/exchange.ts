@@ -17,6 +17,8 @@ export const OUTCOMES = ["conflict", "condition_failed", "locked", "wrong_value"
 export interface Call {
   route: Route;
   body: string;
+  /** The value of a call of a batch, which follows the batch's JSON. */
+  raw?: Buffer;
   timeoutMs: number;
   deadline: number;
   signal?: AbortSignal;
@@ -31,7 +33,7 @@ export interface Call {
   reasons?: Map<string, string>;
   /** Of the outcome. */
   store?: Store;
-  /** Of a watch, after its first batch. */
+  /** Of a stream, after its first line. */
   stream?: Connection;
 }
 
@@ -70,12 +72,12 @@ export class Exchange {
   }
 
   hasRoomFor(call: Call): boolean {
-    return !this.isEmpty && this.#open.size < CALLS_MAX && this.#byteCount + call.body.length <= SHARED_BYTES_MAX;
+    return !this.isEmpty && this.#open.size < CALLS_MAX && this.#byteCount + byteCountOf(call) <= SHARED_BYTES_MAX;
   }
 
   join(call: Call): Promise<Message> {
     const outcome = new Promise<Message>((resolve) => this.#open.set(call, resolve));
-    this.#byteCount += call.body.length;
+    this.#byteCount += byteCountOf(call);
     if (!this.hasRoomFor(call)) this.gathered.set();
     return outcome;
   }
@@ -132,7 +134,7 @@ export class Exchange {
     const leftMs = Math.min(Math.max(...calls.map((call) => call.deadline)) - now(), limitMs);
     const wait = waitUntil === undefined ? "" : `&wait_ms=${Math.max(0, Math.ceil(waitUntil - now()))}`;
     const query = route === WATCH ? "" : `timeout_ms=${Math.max(1, Math.floor(leftMs - Math.min(leftMs / 10, 250)))}`;
-    const body = Buffer.from(route.isShared ? `{"calls":[${calls.map(withIdempotency)}]}` : this.first.body);
+    const body = route.isShared ? sharedBody(calls) : Buffer.from(this.first.body);
     const connection = new Connection(store, route.method ?? "POST", route.target + query + wait, headers, body);
     const isQuick = isCopy && body.length < SHARED_BYTES_MAX;
     const firstSilenceMs = isQuick ? Math.min(this.#silenceMs, COPY_SILENCE_MS) : this.#silenceMs;
@@ -155,15 +157,12 @@ export class Exchange {
           this.#fail(concerned, message.problem, store);
         } else if (concerned[0] && this.#open.has(concerned[0])) {
           if (this.site.current === this.#attempts[0]?.store) this.site.current = store;
-          concerned[0].stream = this.first.route === WATCH ? connection : undefined;
+          concerned[0].stream = this.first.route.isStream ? connection : undefined;
           this.#end(concerned[0], message, store);
         }
       }
       this.#attempts = this.#attempts.filter((one) => one !== attempt);
-      // Only a response that was read to its end leaves its connection to the next request.
-      if (this.first.stream === connection) return;
-      connection.endAfterSilence(SILENCE_MS);
-      if (!(await connection.messages.next()).done) connection.close();
+      if (this.first.stream !== connection) await connection.finish(SILENCE_MS);
     } catch (error) {
       this.#break(attempt, localProblem(connection.hasSent ? "in_doubt" : "unavailable", (error as Error).message));
     }
@@ -200,6 +199,16 @@ export class Exchange {
     }
     this.#finish?.();
   }
+}
+
+function byteCountOf({ body, raw }: Call): number {
+  return body.length + (raw?.length ?? 0);
+}
+
+function sharedBody(calls: Call[]): Buffer {
+  const line = Buffer.from(`{"calls":[${calls.map(withIdempotency)}]}\n`);
+  const values = calls.flatMap((call) => call.raw ?? []);
+  return values.length ? Buffer.concat([line, ...values]) : line;
 }
 
 function withIdempotency({ body, idempotency }: Call): string {

@@ -1,8 +1,11 @@
 // Reads of many keys, a page at a time.
+import type { Connection } from "./connection.js";
 import { ensure } from "./errors.js";
+import { SILENCE_MS } from "./exchange.js";
 import type { CallOptions, Session } from "./session.js";
+import { nextLine } from "./stream.js";
 import { base64, type Data, Entry, type Keys, Range, toBytes, toEntry, toRange } from "./values.js";
-import { type Fields, type Message, toForm } from "./wire.js";
+import { bytesIn, type Fields, type Message, type Route, toForm } from "./wire.js";
 
 export interface ScanOptions extends CallOptions {
   limit?: number;
@@ -20,6 +23,10 @@ export interface Page {
   token?: string;
 }
 
+const SCAN: Route = { target: "/v1/scan?" };
+const STREAM: Route = { target: "/v1/scan-stream?", isStream: true };
+const COUNT: Route = { target: "/v1/count?", hasHeartbeats: true };
+
 // A caller may want only the first rows.
 const FIRST_PAGE_ROWS = 1000;
 const PAGE_ROWS = 9999;
@@ -32,6 +39,7 @@ export function checkedLimit(limit = Number.POSITIVE_INFINITY): number {
   return limit;
 }
 
+/** After its first page, a long scan is a stream, which the store sends ahead as far as the connection takes it. */
 export async function* scan(
   session: Session,
   keys: Keys,
@@ -42,13 +50,43 @@ export async function* scan(
   ensure(delimiter === undefined || !(keys instanceof Range), "a scan with a delimiter takes a prefix, and no range");
   const bounds = delimiter === undefined ? { start, end } : { prefix: start, delimiter: toBytes(delimiter) };
   const form = { ...bounds, reverse, keys_only: keysOnly, look_ahead: looksAhead, view, packed: true };
-  let left = checkedLimit(limit);
-  for (let pageRows = FIRST_PAGE_ROWS; left > 0; pageRows = PAGE_ROWS) {
-    const body = toForm({ ...form, limit: Math.min(left, pageRows), continuation: token });
-    const page = await session.call({ target: "/v1/scan?" }, body, { signal });
-    token = page.continuation ?? undefined;
-    left = token ? left - page.count : 0;
-    yield { rows: unpack(page), token };
+  const isOver = (): boolean => session.isClosed || signal?.aborted === true || site?.isLeft === true;
+  let [left, site] = [checkedLimit(limit), session.sites.site];
+  let stream: Connection | undefined;
+  try {
+    for (let pageRows = FIRST_PAGE_ROWS; left > 0; pageRows = PAGE_ROWS) {
+      // After a failure of the stream, a new request meets that failure if it lasts.
+      let page = stream && (await nextLine(stream, isOver));
+      if (!page) {
+        stream?.close();
+        const streams = pageRows === PAGE_ROWS && left > pageRows && !looksAhead && !view;
+        const rows = Math.min(left, streams ? Number.MAX_SAFE_INTEGER : pageRows);
+        const body = toForm({ ...form, limit: rows, continuation: token });
+        const call = session.newCall(streams ? STREAM : SCAN, body, { signal });
+        page = await session.run(call);
+        [stream, site] = [call.stream, session.sites.site];
+      }
+      token = page.continuation ?? undefined;
+      left = token ? left - page.count : 0;
+      if (left === 0) {
+        void stream?.finish(SILENCE_MS);
+        stream = undefined;
+      }
+      yield { rows: unpack(page), token };
+    }
+  } finally {
+    stream?.close();
+  }
+}
+
+/** A long count comes in parts, each with the client's timeout. */
+export async function count(session: Session, keys: Keys, { signal }: CallOptions): Promise<number> {
+  let { start, end } = toRange(keys);
+  for (let total = 0; ; ) {
+    const part = await session.call(COUNT, toForm({ start, end, partial: true }), { signal });
+    total += part.count;
+    if (part.next === undefined) return total;
+    start = bytesIn(part, "next");
   }
 }
 
@@ -91,6 +129,6 @@ export async function readKeys(
 }
 
 export function toKeys(keys: readonly Data[]): Buffer[] {
-  ensure(Array.isArray(keys), "a multi-get takes an array of keys");
+  ensure(Array.isArray(keys), "give an array of keys");
   return keys.map((key) => Buffer.from(toBytes(key)));
 }

@@ -61,11 +61,11 @@ export class Session {
 
   /** A call without `isWrite` has to be safe to repeat. A write gets an idempotency key. */
   newCall(route: Route, body: Fields | string, options: Partial<Call> = {}): Call {
-    const { signal, site, waitUntil, isWrite = false, timeoutMs = this.timeoutMs } = options;
+    const { raw, signal, site, waitUntil, isWrite = false, timeoutMs = this.timeoutMs } = options;
     const deadline = Math.max(now(), waitUntil ?? 0) + timeoutMs;
     const idempotency = isWrite && !route.isNeverCopied ? this.#newIdempotency() : undefined;
     const text = typeof body === "string" ? body : JSON.stringify(body);
-    return { route, body: text, timeoutMs, deadline, signal, isWrite, idempotency, waitUntil, site };
+    return { route, body: text, raw, timeoutMs, deadline, signal, isWrite, idempotency, waitUntil, site };
   }
 
   call(route: Route, body: Fields | string, options?: Partial<Call>): Promise<Message> {

@@ -118,17 +118,20 @@ export function toMs(ms: number, name: string, least = 1): number {
 }
 
 export function base64(data: Data): string {
-  return toBytes(data).toString("base64");
+  return (Buffer.isBuffer(data) ? data : toBytes(data)).toString("base64");
 }
 
 export function operation(op: string, key: Data, more?: Fields): Fields {
   return { op, key: base64(key), key_encoding: "base64", ...more };
 }
 
-export function valueFields(value: Data, options: PutOptions = {}): Fields {
+export function valueFields(value: Data, options?: PutOptions): Fields {
+  return { value: base64(value), value_encoding: "base64", ...putFields(options) };
+}
+
+export function putFields(options: PutOptions = {}): Fields {
   checkOptions(options, "ttlMs", "keepTtl", "signal");
-  const { ttlMs, keepTtl } = options;
-  return { value: base64(value), value_encoding: "base64", ttl_ms: ttlField(ttlMs), keep_ttl: keepTtl };
+  return { ttl_ms: ttlField(options.ttlMs), keep_ttl: options.keepTtl };
 }
 
 export function ttlField(ttlMs: number | undefined): number | undefined {

@@ -1,8 +1,8 @@
 import { hasKind } from "./errors.js";
-import { SILENCE_MS } from "./exchange.js";
 import type { CallOptions, Session } from "./session.js";
+import { nextLine } from "./stream.js";
 import { checkOptions, type Keys, toEntry, toRange } from "./values.js";
-import { backOffMs, LOOK_MS, now, pause } from "./waiting.js";
+import { backOffMs, LOOK_MS, pause } from "./waiting.js";
 import { bytesIn, type Message, toForm, WATCH } from "./wire.js";
 
 export interface WatchOptions extends CallOptions {
@@ -49,16 +49,14 @@ export async function* watch(session: Session, keys: Keys, options: WatchOptions
     });
     const [{ stream, store }, site] = [call, session.sites.site];
     if (!stream || !store || !site) continue;
-    let isReading = false;
-    const isDead = (): boolean => isOver() || site.isLeft || (isReading && now() > stream.movedAt + SILENCE_MS);
-    const timer = setInterval(() => isDead() && stream.close(), 5 * LOOK_MS).unref();
+    // A caller that is slow to take a batch must not keep the stream of a closed client open.
+    const isLeft = (): boolean => isOver() || site.isLeft;
+    const timer = setInterval(() => isLeft() && stream.close(), 5 * LOOK_MS).unref();
     try {
-      for (hasWarned = false; message && !message.problem && !isOver(); isReading = false) {
+      for (hasWarned = false; message && !isOver(); message = await nextLine(stream, isLeft)) {
         cursor = message.cursor;
         const changes = message.changes.map((one) => ({ ...toEntry(one), kind: one.kind, end: bytesIn(one, "end") }));
         yield { changes, cursor, isCurrent: message.is_current, isFolded: message.is_folded };
-        [isReading, stream.movedAt] = [true, now()];
-        message = (await stream.messages.next().catch(() => undefined))?.value;
       }
     } finally {
       clearInterval(timer);

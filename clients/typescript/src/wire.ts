@@ -43,6 +43,7 @@ export interface Message extends Row, Report {
   ranges: [{ rows: Row[] }];
   count: number;
   continuation: string | null;
+  next?: string;
   proof: string;
   turn: string | null;
   view: string;
@@ -69,11 +70,13 @@ export interface Route {
   /** It may wait long at a healthy store, which must not look silent. */
   hasHeartbeats?: boolean;
   isNeverCopied?: boolean;
+  /** Its caller reads the lines after the first by itself. */
+  isStream?: boolean;
 }
 
 export const BATCH: Route = { target: "/v1/batch?packed&", isShared: true };
 export const RENEW: Route = { target: "/v1/renew?", isShared: true, isUrgent: true };
-export const WATCH: Route = { target: "/v1/watch?", isLasting: true };
+export const WATCH: Route = { target: "/v1/watch?", isLasting: true, isStream: true };
 
 export function localProblem(kind: string, detail: string): Problem {
   return { kind, detail, retry: "elsewhere" };

@@ -70,6 +70,9 @@ const operations: Record<string, (a: string, b: string, c: string, all: string[]
     return await keysOf(view.scan());
   },
   delete_range: (prefix) => kv.deleteRange(prefix),
+  multi_put: (_a, _b, _c, keys) => kv.multiPut(keys.map((key) => [key, key] as const)),
+  multi_delete: (_a, _b, _c, keys) => kv.multiDelete(keys),
+  count: (prefix) => kv.count(prefix),
   batch: (_a, _b, _c, keys) =>
     kv.transact((tx) => {
       for (const key of keys) tx.put(key, "");

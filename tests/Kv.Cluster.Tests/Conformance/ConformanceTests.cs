@@ -5,7 +5,7 @@ namespace Kv.Cluster.Tests.Conformance;
 /// </summary>
 public abstract class ConformanceTests(string client)
 {
-    public static TheoryData<string> Basic => ["transactions", "credentials", "lost responses", "kills"];
+    public static TheoryData<string> Basic => ["transactions", "credentials", "lost responses", "broken scan", "kills"];
 
     public static TheoryData<string> Faults =>
     [

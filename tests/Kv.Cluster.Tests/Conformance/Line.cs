@@ -11,7 +11,9 @@ internal sealed class Line : IAsyncDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _closed = new();
     private long _carriedBytes;
+    private long _bytesPerCut = long.MaxValue;
     private int _lossCount;
+    private int _cutCount;
 
     private Line() => _listener.Start();
 
@@ -40,6 +42,11 @@ internal sealed class Line : IAsyncDisposable
     public void LoseNextResponse() => Volatile.Write(ref _lossCount, 1);
 
     public bool HasLostResponse => Volatile.Read(ref _lossCount) == 0;
+
+    /// <summary>Each connection ends once it has carried so many bytes in one direction.</summary>
+    public void CutAfterEach(long bytes) => Volatile.Write(ref _bytesPerCut, bytes);
+
+    public int CutCount => Volatile.Read(ref _cutCount);
 
     public async ValueTask DisposeAsync()
     {
@@ -77,8 +84,15 @@ internal sealed class Line : IAsyncDisposable
     private async Task CarryAsync(TcpClient from, TcpClient to, Func<bool> passes)
     {
         byte[] piece = new byte[16 << 10];
+        long bytes = 0;
         while (await from.GetStream().ReadAsync(piece, _closed.Token) is > 0 and var count && !IsCut && passes())
         {
+            if ((bytes += count) > Volatile.Read(ref _bytesPerCut))
+            {
+                Interlocked.Increment(ref _cutCount);
+                return;
+            }
+
             await Task.Delay(PauseMs, _closed.Token);
             Interlocked.Add(ref _carriedBytes, count);
             await to.GetStream().WriteAsync(piece.AsMemory(0, count), _closed.Token);

@@ -28,6 +28,7 @@ internal sealed class Scenarios(string[] command)
         "credentials" => new CredentialsScenario(command).RunAsync(),
         "lost responses" => LostResponsesAsync(),
         "broken watch" => BrokenWatchAsync(),
+        "broken scan" => BrokenScanAsync(),
         "kills" => KillsAsync(),
         "freezes" => FreezesAsync(balancer: null),
         "haproxy" or "nginx" => FreezesAsync(name),
@@ -60,6 +61,8 @@ internal sealed class Scenarios(string[] command)
             steps add:o/5:2 append:o/5:0 add:o/5:-1 get:o/5 append:o/0:b get:o/0 = 19 ab
             steps delete:o/4 last:o/:2 = o/5:19 o/3:
             steps delete:o/0 get:o/0 append:o/0:c get:o/0 = none c; multi_get o/0 o/1 o/5 = c none 19
+            multi_put 0/m é/m é/o = none; multi_get 0/m é/o = 0/m é/o; count é/ = 3; multi_delete 0/m é/m = none
+            multi_get 0/m é/m é/o = none none é/o; count absent = 0
             """;
         foreach (string[] step in Script.Split([';', '\n'], StringSplitOptions.TrimEntries).Select(s => s.Split(" = ")))
         {
@@ -121,6 +124,24 @@ internal sealed class Scenarios(string[] command)
         });
 
         Assert.Single(client.Events, static one => one.Name == "w/during");
+    }
+
+    private async Task BrokenScanAsync()
+    {
+        const int BytesPerCut = 2 << 20;
+        await using Line line = await Line.StartAsync();
+        using var client = new Driver(command, line.Seeds);
+        string[] keys = [.. Enumerable.Range(10_000, 8_000).Select(static number => $"s/{number}")];
+        await using (var writer = new KvClient(new KvClientOptions { Seeds = line.Seeds }))
+        {
+            string value = new('v', 1_000);
+            await writer.BatchAsync(keys.Aggregate(new WriteBatch(), (batch, key) => batch.Put(key, value)), Token);
+        }
+
+        line.CutAfterEach(BytesPerCut);
+
+        Assert.Equal(string.Join(' ', keys), await client.CallAsync("scan", "s/"));
+        Assert.InRange(line.CutCount, 3, 20);
     }
 
     private async Task KillsAsync()

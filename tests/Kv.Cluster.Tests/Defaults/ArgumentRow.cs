@@ -56,9 +56,12 @@ internal sealed record ArgumentRow(string Name, string Text, Func<ArgumentLab, G
     public static ArgumentRow Write(string method, MutationKind kind, string fields)
     {
         string message = $$"""{"mutations":[{"kind":{{(int)kind}}{{fields}}}]}""";
-        ArgumentRow row = method.EndsWith(".Write", StringComparison.Ordinal)
-            ? Message<WriteRequest, WriteResponse>(method, message)
-            : Message<TransactRequest, TransactResponse>(method, message);
+        ArgumentRow row = method.Split('.')[1] switch
+        {
+            "Write" => Message<WriteRequest, WriteResponse>(method, message),
+            "MultiWrite" => Message<MultiWriteRequest, MultiWriteResponse>(method, message),
+            _ => Message<TransactRequest, TransactResponse>(method, message),
+        };
         return row with { Name = $"{method} {kind}" };
     }
 

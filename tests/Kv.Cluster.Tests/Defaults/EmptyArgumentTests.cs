@@ -93,6 +93,7 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
         Http("DELETE /v1/range", "range?<all=$>").Is(Rejected, None, Rejected, Rejected),
         Http("DELETE /v1/locks/{key}", "locks/<$>?token=REVISION").Is(Rejected, None, Rejected, M),
         Http("DELETE /v1/locks/{key}", "locks/m?<token=$>").Is(Rejected, None, Rejected, Rejected),
+        Http("POST /v1/multi-delete", "multi-delete", """{<"keys":[$]>}""").Is(Rejected, Rejected, Rejected, M),
         Http("transact delete", "transact", """{"operations":[{"op":"delete"<,"key":$>}]}""")
             .Is(Rejected, Rejected, Rejected, M),
     ];
@@ -104,6 +105,10 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
         Write("Gateway.Write", MutationKind.DeleteRange, """<,"endKey":$>""").Is(Rejected, None, Rejected, BeforeM),
         Write("Gateway.Write", MutationKind.DeleteRange, ""","key":"YQ=="<,"endKey":$>""").Is(All, None, All, BeforeM),
         Write("Gateway.Write", MutationKind.DeleteRange, ""","all":true<,"key":$>""").Is(All, None, All, Rejected),
+        Write("Gateway.MultiWrite", MutationKind.Delete, """<,"key":$>""").Is(Rejected, None, Rejected, M),
+        Write("Gateway.MultiWrite", MutationKind.CompareAndDelete, ""","expected":{"value":"dg=="}<,"key":$>""")
+            .Is(Rejected, None, Rejected, Rejected),
+        Write("Gateway.MultiWrite", MutationKind.DeleteRange, """<,"key":$>""").Is(Rejected, None, Rejected, Rejected),
 
         // The routed protocol is for libraries, which compute its bounds. Empty means the region's bound.
         .. KeyMessageRows("Kv"),
@@ -156,7 +161,7 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
     private static readonly string[] Exempt =
     [
         // They only read.
-        "kvctl scan", "kvctl watch", "kvctl access explain", "kvctl access export",
+        "kvctl scan", "kvctl count", "kvctl watch", "kvctl access explain", "kvctl access export",
         "kvctl archive scan", "kvctl archive diff", "kvctl archive feed",
 
         // They change no key and no right.
@@ -218,6 +223,7 @@ public sealed class EmptyArgumentTests(ITestOutputHelper output)
     private static ArgumentRow[] PythonClientRows(string type, string kv) =>
     [
         Python($"{type}.delete", $"{kv}.delete(<$>)").Is(Rejected, Rejected, Rejected, M),
+        Python($"{type}.multi_delete", $"{kv}.multi_delete(<[$]>)").Is(Rejected, Rejected, Rejected, M),
         Python($"{type}.compare_and_delete", $"{kv}.compare_and_delete(<$, >expected='v')")
             .Is(Rejected, Rejected, Rejected, M),
         .. new (string Range, string ForM)[]

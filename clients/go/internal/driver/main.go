@@ -176,6 +176,16 @@ func call(op string, words []string) (result any, err error) {
 		return keysOf(view.Scan(ctx, kvstore.All()))
 	case "delete_range":
 		return nil, kv.DeleteRange(ctx, kvstore.Prefix(key))
+	case "multi_put":
+		rows := map[string][]byte{}
+		for _, word := range words {
+			rows[word] = []byte(word)
+		}
+		return nil, kv.MultiPut(ctx, rows)
+	case "multi_delete":
+		return nil, kv.MultiDelete(ctx, words)
+	case "count":
+		return kv.Count(ctx, kvstore.Prefix(key))
 	case "lock":
 		lock, err := kv.Lock(ctx, key, kvstore.LockOptions{TTL: seconds(second), Fair: true})
 		if err != nil {

@@ -135,6 +135,9 @@ class Client:
     delete = _blocking(aio.Client.delete)
     compare_and_delete = _blocking(aio.Client.compare_and_delete)
     delete_range = _blocking(aio.Client.delete_range)
+    multi_put = _blocking(aio.Client.multi_put)
+    multi_delete = _blocking(aio.Client.multi_delete)
+    count = _blocking(aio.Client.count)
     batch = _blocking(aio.Client.batch)
     add = _blocking(aio.Client.add)
     next_sequence = _blocking(aio.Client.next_sequence)
@@ -153,13 +156,14 @@ class Client:
         keys_only: bool = False,
         delimiter: Data = b"",
     ) -> Iterator[Entry]:
-        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time.
+        """Yields the keys with a prefix, or from `start` to before `end`. It is no snapshot.
 
         With a delimiter, each deeper level below the prefix is one row, whose revision is 0.
         """
         scan = Scan(self._session, prefix, start, end, delimiter, limit, reverse=reverse, keys_only=keys_only)
-        while rows := run_blocking(scan.next()):
-            yield from rows
+        with closing(scan):
+            while rows := run_blocking(scan.next()):
+                yield from rows
 
     @contextmanager
     def view(self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b"") -> Iterator[View]:

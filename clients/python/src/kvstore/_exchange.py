@@ -40,10 +40,11 @@ class Route(NamedTuple):
     is_copied: bool = True
     has_heartbeats: bool = False  # It may wait long at a healthy store, which must not look silent.
     is_packed: bool = False  # Raw bytes may follow a line of its response.
+    is_stream: bool = False  # Its caller reads the lines after the first by itself.
 
 
 CLUSTER = Route("GET /v1/cluster?", is_urgent=True)
-WATCH = Route("POST /v1/watch?", is_lasting=True)
+WATCH = Route("POST /v1/watch?", is_lasting=True, is_stream=True)
 
 
 @dataclass(eq=False, slots=True)
@@ -56,15 +57,19 @@ class Call:
     deadline: float
     is_write: bool = False
     identity: tuple[str, int] | None = None  # The idempotency key, and when it was first sent.
+    raw: bytes = b""  # The value of a call of a batch, which follows the batch's JSON.
     wait_until: float | None = None  # Of a long poll.
     outlives_client: bool = False
     moves: int | None = None  # It may be sent only if the client has left just so many clusters.
     is_in_doubt: bool = False
     outcome: Message | Failure | None = None
     store: Store | None = None  # Of the outcome.
-    stream: Connection | None = None  # Of a watch, after its first batch.
+    stream: Connection | None = None  # Of a stream, after its first line.
     woken: Signal | None = None
     reasons: dict[str, str] = field(default_factory=dict)
+
+    def byte_count(self) -> int:
+        return len(self.body) + len(self.raw)
 
 
 @dataclass(eq=False, slots=True)
@@ -92,7 +97,7 @@ class Exchange:
         self._route, self._subject = first.route, subject
         self._silence = min(SILENCE_SECONDS, first.timeout / 2)
         self._open = {first: None}  # In order. A call that has ended here may be retried in another exchange.
-        self._driver, self._byte_count = first, len(first.body)
+        self._driver, self._byte_count = first, first.byte_count()
         self._attempts: list[_Attempt] = []
         self._gathered = Signal()
         self._has_begun = self._is_counted = self._was_limited = False
@@ -100,11 +105,11 @@ class Exchange:
 
     def try_join(self, call: Call) -> bool:
         """Under the process's lock."""
-        if self._byte_count + len(call.body) > _SHARED_BYTES_MAX:
+        if self._byte_count + call.byte_count() > _SHARED_BYTES_MAX:
             return False
         call.woken = Signal()
         self._open[call] = None
-        self._byte_count += len(call.body)
+        self._byte_count += call.byte_count()
         if len(self._open) == _CALLS_MAX:
             self._stop_gathering()
         return True
@@ -246,15 +251,16 @@ class Exchange:
         if self._route is not CLUSTER and self._route is not WATCH:
             query = f"timeout_ms={max(1, int((left - min(left / 10, 0.25)) * 1000))}{query}"
         if self._route.is_shared:
-            body = b'{"calls":[%b]}' % b",".join([_with_identity(call) for call in calls])
+            line = b'{"calls":[%b]}\n' % b",".join([_with_identity(call) for call in calls])
+            body = [line, *[call.raw for call in calls]]
         else:
-            body = first.body
+            body = [first.body]
             headers += "Idempotency-Key: {}\r\nKv-First-Sent: {}\r\n".format(*first.identity) if first.identity else ""
         head = (
             f"{self._route.target}{query} HTTP/1.1\r\nHost: {store.seed}\r\nSec-Kv-Client: python/0.8.0\r\n"
-            f"{self._cluster.header}{self._token}{headers}Content-Length: {len(body)}\r\n\r\n"
+            f"{self._cluster.header}{self._token}{headers}Content-Length: {sum(map(len, body))}\r\n\r\n"
         )
-        return head.encode() + body
+        return b"".join([head.encode(), *body])
 
     def _read(self, attempt: _Attempt) -> None:
         connection = attempt.connection
@@ -272,14 +278,14 @@ class Exchange:
             elif calls[0] in self._open:
                 if self._cluster.current is self._attempts[0].store:
                     self._cluster.current = attempt.store
-                calls[0].stream = connection if self._route is WATCH else None
+                calls[0].stream = connection if self._route.is_stream else None
                 self._end(calls[0], message, attempt.store)
         if attempt.pending:
             if connection.is_complete:
                 self._break(attempt, "the response has ended early")
             return
         self._attempts.remove(attempt)
-        if self._route is not WATCH and self._route is not CLUSTER:
+        if not self._route.is_stream and self._route is not CLUSTER:
             self._process.keep(attempt.store, connection)
         elif attempt.calls[0].stream is not connection:
             connection.close()

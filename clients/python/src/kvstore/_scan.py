@@ -2,17 +2,33 @@
 
 import math
 import struct
+import time
 from collections.abc import Iterable
+from contextlib import suppress
 from urllib.parse import urlencode
 
 from ._errors import InvalidRequestError
-from ._exchange import Route
-from ._http import Message
+from ._exchange import SILENCE_SECONDS, Call, Route
+from ._http import Message, wait_for
 from ._session import Session
-from ._values import Data, Duration, Entry, KeyRange, ReadFrom, quoted, to_bytes, to_entry, to_range, to_seconds
+from ._values import (
+    Data,
+    Duration,
+    Entry,
+    KeyRange,
+    ReadFrom,
+    bytes_in,
+    list_of,
+    to_bytes,
+    to_entry,
+    to_range,
+    to_seconds,
+)
 
 _MULTI_GET = Route("POST /v1/multi-get?")
 _SCAN = Route("POST /v1/scan?", is_packed=True)
+_STREAM = Route("POST /v1/scan-stream?", is_packed=True, is_stream=True)
+_COUNT = Route("POST /v1/count?", has_heartbeats=True)
 
 # The offsets of a row's key, value and end, its revision, and its TTL in milliseconds.
 _RECORD = struct.Struct("<IIIQQ")
@@ -23,6 +39,8 @@ _PAGE_ROWS = 9999
 
 
 class Scan:
+    """After its first page, a long scan is a stream, which the store sends ahead as far as the connection takes it."""
+
     def __init__(
         self,
         session: Session,
@@ -38,6 +56,9 @@ class Scan:
         self.token: str | None = None  # Of the rows after those that were returned.
         self._session, self._left = session, math.inf if limit is None else limit
         self._page_rows = _FIRST_PAGE_ROWS
+        self._may_stream = view is None and not flags.get("look_ahead")
+        self._streaming: Call | None = None
+        self._process, self._cluster = session.process(), session.sites.cluster
         self._form: dict[str, object] = {name: "" for name, is_set in (flags | {"packed": True}).items() if is_set}
         if view is not None:
             self._form["view"] = view
@@ -52,12 +73,57 @@ class Scan:
         """Returns the next rows; none = the scan has ended."""
         if self._left <= 0:
             return []
-        form = self._form | {"limit": int(min(self._left, self._page_rows)), "continuation": self.token or ""}
-        page = await self._session.call(_SCAN, urlencode(form).encode())
+        page = await self._receive() or await self._request()
         self.token, self._page_rows = page["continuation"], _PAGE_ROWS
-        rows = _unpack(page)
-        self._left = self._left - len(rows) if self.token else 0
-        return rows
+        self._left = self._left - page["count"] if self.token else 0
+        if self._left <= 0 and (call := self._streaming) and call.stream and call.store:
+            self._streaming = None
+            self._process.keep(call.store, call.stream)
+        return _unpack(page)
+
+    def close(self) -> None:
+        if (call := self._streaming) and call.stream:
+            call.stream.close()
+        self._streaming = None
+
+    async def _request(self) -> Message:
+        self.close()
+        session, streams = self._session, self._may_stream and self._left > self._page_rows == _PAGE_ROWS
+        limit = min(self._left, 2**63 - 1 if streams else self._page_rows)
+        form = self._form | {"limit": int(limit), "continuation": self.token or ""}
+        call = session.new_call(_STREAM if streams else _SCAN, urlencode(form).encode())
+        page = await session.run(call)
+        self._streaming = call if streams else None
+        self._process, self._cluster = session.process(), session.sites.cluster
+        return page
+
+    async def _receive(self) -> Message | None:
+        """None = there is no stream, or it has failed. A new request meets the failure, if it lasts."""
+        if not self._streaming or not (stream := self._streaming.stream):
+            return None
+        session, stream.moved_at = self._session, time.monotonic()
+        with suppress(OSError):
+            while self._process is session.process() and self._cluster is session.sites.cluster:
+                if session.closed.is_set or (stream.messages and "problem" in stream.messages[0]):
+                    break
+                if stream.messages:
+                    return stream.messages.popleft()
+                if stream.is_complete or (left := stream.moved_at + SILENCE_SECONDS - time.monotonic()) <= 0:
+                    break
+                await wait_for([stream], left)
+                stream.advance()
+        return None
+
+
+async def count_keys(session: Session, bounds: KeyRange) -> int:
+    """A long count comes in parts, each with the client's timeout."""
+    total = 0
+    while True:
+        part = await session.call(_COUNT, urlencode(bounds._asdict() | {"partial": ""}).encode())
+        total += int(part["count"])
+        if "next" not in part:
+            return total
+        bounds = bounds._replace(start=bytes_in(part, "next"))
 
 
 def _unpack(page: Message) -> list[Entry]:
@@ -80,8 +146,8 @@ async def multi_get(session: Session, keys: list[bytes], more_fields: bytes) -> 
 
 
 def to_keys(keys: Iterable[Data]) -> list[bytes]:
-    if isinstance(keys, str):
-        raise TypeError("multi_get takes a list of keys")
+    if isinstance(keys, str | bytes):
+        raise TypeError("give a list of keys, not one key")
     return list(map(to_bytes, keys))
 
 
@@ -89,7 +155,7 @@ def keys_field(keys: list[bytes], first: int) -> bytes:
     """The keys from this place on, as many as one request takes."""
     page = keys[first : first + 1000]
     page = page[:100] if sum(map(len, page)) > 1 << 20 else page
-    return b'"key_encoding":"base64","keys":[%b]' % b",".join(map(quoted, page))
+    return list_of(b"key", page)
 
 
 def staleness_field(read_from: ReadFrom, max_staleness: Duration) -> bytes:

@@ -11,9 +11,10 @@ from ._http import Message
 from ._process import Process, check_not_forked
 from ._seeds import Cluster, OpenSite
 from ._sites import WAITING_SECONDS, Sites
+from ._values import Write
 from ._waiting import Signal, back_off, is_blocking, is_interruptible
 
-BATCH = Route("POST /v1/batch?", is_shared=True)
+BATCH = Route("POST /v1/batch?packed&", is_shared=True, is_packed=True)
 RENEW = Route("POST /v1/renew?", is_shared=True, is_urgent=True)
 
 _LAST_ATTEMPT_SECONDS = 0.5  # A shorter one could time out, and replace a store's definite error with doubt.
@@ -62,6 +63,19 @@ class Session:
 
     async def call(self, route: Route, body: bytes, *, once: bool = False) -> Message:
         return await self.run(self.new_call(route, body, once=once))
+
+    async def write(self, write: Write, more: bytes = b"") -> Message:
+        """Sends a write in a batch, with `more` fields of JSON."""
+        raw = b"" if write.value is None else b',"raw":%d' % len(write.value)
+        call = self.new_call(BATCH, write.to_json(has_value=False) + raw + more, once=True)
+        call.raw = write.value or b""
+        return await self.run(call)
+
+    async def write_unrepeated(self, target: str, body: bytes) -> None:
+        """Sends a write that takes no idempotency key. A copy could replace later writes, so it has none."""
+        call = self.new_call(Route(target, is_copied=False), body)
+        call.is_write = True
+        await self.run(call)
 
     async def run(self, call: Call) -> Message:
         """Returns the result. That is a problem after a conflict, a failed condition, or a lock that is held."""

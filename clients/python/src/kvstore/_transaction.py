@@ -137,7 +137,8 @@ class BaseTransaction:
         writes = self._writes.get(key := to_bytes(key), [])
         if key in self._rows or (writes and _replaces(writes[0])):
             return (await self._get([key]))[0]
-        row = _after(to_entry(key, (await self._call(BATCH, Write(b"get", key).to_json()))["row"]), writes)
+        read = await self._call(BATCH, Write(b"get", key).to_json())
+        row = _after(to_entry(key, read["row"], read["bytes"]), writes)
         return row.value if row else None
 
     async def _scan(self, bounds: KeyRange, *, reverse: bool, limit: int | None, keys_only: bool) -> list[Entry]:

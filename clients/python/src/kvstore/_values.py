@@ -157,8 +157,10 @@ def from_json(value: bytes | None) -> Any:
     return None if value is None else json.loads(value)
 
 
-def quoted(data: bytes) -> bytes:
-    return b'"%b"' % b2a_base64(data, newline=False)
+def list_of(name: bytes, items: list[bytes]) -> bytes:
+    """Keys or values as two fields of a JSON object."""
+    text = b'","'.join([b2a_base64(one, newline=False) for one in items])
+    return b'"%b_encoding":"base64","%bs":[%b]' % (name, name, b'"%b"' % text if items else b"")
 
 
 def field_of(name: bytes, data: Data) -> bytes:
@@ -191,10 +193,10 @@ class Write(NamedTuple):
     def put(key: Data, value: Data, ttl: Duration | None, keep_ttl: bool) -> "Write":
         return Write(b"put", to_bytes(key), to_bytes(value), None, to_ttl_ms(ttl), bool(keep_ttl))
 
-    def to_json(self) -> bytes:
+    def to_json(self, *, has_value: bool = True) -> bytes:
         """Without the closing brace."""
         text = b'{"op":"%b",%b' % (self.op, field_of(b"key", self.key))
-        text += b"" if self.value is None else b"," + field_of(b"value", self.value)
+        text += b"," + field_of(b"value", self.value) if has_value and self.value is not None else b""
         text += b"" if self.by is None else b',"by":%d' % self.by
         text += b',"ttl_ms":%d' % self.ttl_ms if self.ttl_ms else b""
         return text + b',"keep_ttl":true' if self.keeps_ttl else text
@@ -205,8 +207,13 @@ def bytes_in(message: Message, name: str) -> bytes:
     return a2b_base64(text) if name + "_encoding" in message else text.encode()
 
 
-def to_entry(key: bytes, row: Message | None) -> Entry | None:
-    return Entry(key, bytes_in(row, "value"), row["revision"], row.get("ttl_ms", 0) / 1000 or None) if row else None
+def to_entry(key: bytes, row: Message | None, raw: bytes | None = None) -> Entry | None:
+    """`raw` is the value, if the response is packed."""
+    if not row:
+        return None
+    return Entry(
+        key, bytes_in(row, "value") if raw is None else raw, row["revision"], row.get("ttl_ms", 0) / 1000 or None
+    )
 
 
 def to_entries(rows: list[Message]) -> list[Entry]:

@@ -3,7 +3,7 @@
 import inspect
 import math
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager, closing
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
@@ -12,10 +12,9 @@ from urllib.parse import urlencode
 from ._batch import WriteBatch, send_batch
 from ._credentials import Tls
 from ._errors import InvalidRequestError, ResultDroppedError
-from ._exchange import Route
 from ._http import Message
 from ._lock import Holder, Lock
-from ._scan import Scan, multi_get, staleness_field, to_keys
+from ._scan import Scan, count_keys, multi_get, staleness_field, to_keys
 from ._seeds import Seeds, Token, open_sites
 from ._session import BATCH, Session
 from ._transaction import BaseTransaction, Runs, checked_lock
@@ -33,6 +32,7 @@ from ._values import (
     condition_of,
     field_of,
     from_json,
+    list_of,
     to_bytes,
     to_deleted_range,
     to_entry,
@@ -49,6 +49,7 @@ __all__ = ["Batches", "Client", "Transaction", "View"]
 
 
 T = TypeVar("T")
+K = TypeVar("K", bound=Data)
 
 
 class Transaction(BaseTransaction):
@@ -182,14 +183,15 @@ class Client:
 
         A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
         """
-        row = await self._get(key, read_from, max_staleness)
-        return bytes_in(row, "value") if row else None
+        read = await self._get(key, read_from, max_staleness)
+        return None if read["row"] is None else bytes(read["bytes"])
 
     async def get_entry(
         self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
     ) -> Entry | None:
         """Returns the value with its revision and TTL; None = the key is absent."""
-        return to_entry(to_bytes(key), await self._get(key, read_from, max_staleness))
+        read = await self._get(key, read_from, max_staleness)
+        return to_entry(to_bytes(key), read["row"], read["bytes"])
 
     async def get_json(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Any:
         """Returns the key's JSON document; None = the key is absent."""
@@ -197,7 +199,7 @@ class Client:
 
     async def exists(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bool:
         """Returns whether the key exists, without transferring its value."""
-        return await self._get(key, read_from, max_staleness, b',"exists_only":true') is not None
+        return (await self._get(key, read_from, max_staleness, b',"exists_only":true'))["row"] is not None
 
     async def multi_get(
         self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
@@ -214,8 +216,7 @@ class Client:
 
     async def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
         """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
-        put = Write.put(key, value, ttl, keep_ttl).to_json()
-        return int((await self._session.call(BATCH, put, once=True))["revision"])
+        return int((await self._session.write(Write.put(key, value, ttl, keep_ttl)))["revision"])
 
     async def put_json(
         self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False
@@ -238,14 +239,14 @@ class Client:
     async def get_and_put(self, key: Data, value: Data) -> bytes | None:
         """Sets the key, and returns its previous value; None = it was absent."""
         swap = Write(b"get_and_put", to_bytes(key), to_bytes(value))
-        previous = (await self._session.call(BATCH, swap.to_json(), once=True)).get("previous", {})
+        previous = (await self._session.write(swap)).get("previous", {})
         if previous is not None and "value" not in previous:
             raise ResultDroppedError("the key was set, but its previous value is lost")
         return previous and bytes_in(previous, "value")
 
     async def append(self, key: Data, more: Data) -> int:
         """Appends to the key's value, and returns its new length. The key keeps its TTL."""
-        return await self._count(Write(b"append", to_bytes(key), to_bytes(more)))
+        return await self._write_for_number(Write(b"append", to_bytes(key), to_bytes(more)))
 
     async def touch(self, key: Data, *, expected: Entry | Data, ttl: Duration) -> bool:
         """Restarts the key's TTL if it still has the entry's revision, or the expected value."""
@@ -253,7 +254,7 @@ class Client:
 
     async def delete(self, key: Data) -> None:
         """Deletes the key. A missing key is not an error."""
-        await self._session.call(BATCH, Write(b"delete", to_bytes(key)).to_json(), once=True)
+        await self._session.write(Write(b"delete", to_bytes(key)))
 
     async def compare_and_delete(self, key: Data, *, expected: Entry | Data) -> bool:
         """Deletes the key if it still has the entry's revision, or the expected value."""
@@ -264,11 +265,25 @@ class Client:
     async def delete_range(self, prefix: Data | KeyRange) -> None:
         """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange.all() is all keys."""
         bounds = {name: key for name, key in to_deleted_range(prefix)._asdict().items() if key}
-        # It takes no idempotency key, so a copy could delete later writes.
-        route = Route(f"DELETE /v1/range?{urlencode(bounds or {'all': 'true'})}&", is_copied=False)
-        call = self._session.new_call(route, b"")
-        call.is_write = True
-        await self._session.run(call)
+        await self._session.write_unrepeated(f"DELETE /v1/range?{urlencode(bounds or {'all': 'true'})}&", b"")
+
+    async def multi_put(
+        self, rows: Mapping[K, Data] | Iterable[tuple[Data, Data]], *, ttl: Duration | None = None
+    ) -> None:
+        """Sets up to 10,000 keys. It is faster than `batch`, but not atomic: after InDoubtError, any may be set."""
+        pairs = list(rows.items() if isinstance(rows, Mapping) else rows)
+        keys = list_of(b"key", [to_bytes(key) for key, _ in pairs])
+        values = list_of(b"value", [to_bytes(value) for _, value in pairs])
+        more = b"" if ttl is None else b',"ttl_ms":%d' % to_ttl_ms(ttl)
+        await self._session.write_unrepeated("POST /v1/multi-put?", b"{%b,%b%b}" % (keys, values, more))
+
+    async def multi_delete(self, keys: Iterable[Data]) -> None:
+        """Deletes up to 10,000 keys. It is not atomic: after InDoubtError, any of them may be deleted."""
+        await self._session.write_unrepeated("POST /v1/multi-delete?", b"{%b}" % list_of(b"key", to_keys(keys)))
+
+    async def count(self, prefix: Data | KeyRange | None = b"", *, start: Data = b"", end: Data = b"") -> int:
+        """Counts the keys with a prefix, or from `start` to before `end`, in the stores. It is no snapshot."""
+        return await count_keys(self._session, to_range(prefix, start, end))
 
     async def batch(self, batch: WriteBatch) -> bool:
         """Applies the batch. False = a condition failed, and nothing was written."""
@@ -280,7 +295,7 @@ class Client:
 
     async def reset_sequence(self, key: Data, to: int = 0) -> int:
         """Sets the next number of the key's sequence, and returns the previous one. Numbers may repeat."""
-        return await self._count(Write(b"reset_sequence", to_bytes(key)), b',"to":%d' % to_number(to))
+        return await self._write_for_number(Write(b"reset_sequence", to_bytes(key)), b',"to":%d' % to_number(to))
 
     async def scan_page(
         self,
@@ -306,11 +321,11 @@ class Client:
 
     async def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""
-        return await self._count(Write(b"add", to_bytes(key), by=to_number(by), ttl_ms=to_ttl_ms(ttl)))
+        return await self._write_for_number(Write(b"add", to_bytes(key), by=to_number(by), ttl_ms=to_ttl_ms(ttl)))
 
     async def next_sequence(self, key: Data, count: int = 1) -> range:
         """Allocates the next numbers of the key's sequence, which starts at 0."""
-        first = await self._count(Write(b"sequence", to_bytes(key)), b',"count":%d' % to_number(count))
+        first = await self._write_for_number(Write(b"sequence", to_bytes(key)), b',"count":%d' % to_number(count))
         return range(first, first + count)
 
     async def scan(
@@ -324,14 +339,15 @@ class Client:
         keys_only: bool = False,
         delimiter: Data = b"",
     ) -> AsyncIterator[Entry]:
-        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time.
+        """Yields the keys with a prefix, or from `start` to before `end`. It is no snapshot.
 
         With a delimiter, each deeper level below the prefix is one row, whose revision is 0.
         """
         scan = Scan(self._session, prefix, start, end, delimiter, limit, reverse=reverse, keys_only=keys_only)
-        while rows := await scan.next():
-            for row in rows:
-                yield row
+        with closing(scan):
+            while rows := await scan.next():
+                for row in rows:
+                    yield row
 
     @asynccontextmanager
     async def view(
@@ -407,17 +423,13 @@ class Client:
         bounds, seconds = to_range(prefix, start, end), to_seconds(duration)
         return Batches(lambda: Watch(self._session, bounds, cursor, seconds, from_now=from_now, keys_only=keys_only))
 
-    async def _get(self, key: Data, read_from: ReadFrom, staleness: Duration, more: bytes = b"") -> Message | None:
+    async def _get(self, key: Data, read_from: ReadFrom, staleness: Duration, more: bytes = b"") -> Message:
         if (read_from, staleness) != ("leader", 0):
             more += staleness_field(read_from, staleness)
-        row: Message | None = (await self._session.call(BATCH, b'{"op":"get",%b%b' % (field_of(b"key", key), more)))[
-            "row"
-        ]
-        return row
+        return await self._session.call(BATCH, b'{"op":"get",%b%b' % (field_of(b"key", key), more))
 
     async def _write_if(self, write: Write, expected: Entry | Data | None) -> bool:
-        body = b'%b,"if":{%b}' % (write.to_json(), condition_of(expected))
-        return bool((await self._session.call(BATCH, body, once=True))["applied"])
+        return bool((await self._session.write(write, b',"if":{%b}' % condition_of(expected)))["applied"])
 
-    async def _count(self, write: Write, more: bytes = b"") -> int:
-        return int((await self._session.call(BATCH, write.to_json() + more, once=True))["number"])
+    async def _write_for_number(self, write: Write, more: bytes = b"") -> int:
+        return int((await self._session.write(write, more))["number"])

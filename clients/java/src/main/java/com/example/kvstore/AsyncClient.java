@@ -1,13 +1,16 @@
 package com.example.kvstore;
 
 import static com.example.kvstore.KvException.ensure;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.example.kvstore.KvException.Kind;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -51,9 +54,7 @@ public final class AsyncClient {
 
   /** Returns the key's new revision. */
   public CompletableFuture<Long> put(Bytes key, Bytes value, Ttl ttl) {
-    return call(
-        Call.write(Call.BATCH, Json.put(key, value, ttl)),
-        result -> result.get("revision").asLong());
+    return call(Call.write(Json.put(key, ttl), value), result -> result.get("revision").asLong());
   }
 
   /** False = the key is not as expected, and nothing was written. */
@@ -65,7 +66,7 @@ public final class AsyncClient {
   /** Returns the previous value. */
   public CompletableFuture<Optional<Bytes>> getAndPut(Bytes key, Bytes value) {
     return call(
-        Call.write(Call.BATCH, Json.operation("get_and_put", key, value)),
+        Call.write(Json.operation("get_and_put", key), value),
         result ->
             result.path("previous").isNull()
                 ? Optional.empty()
@@ -91,13 +92,54 @@ public final class AsyncClient {
     String bounds =
         (range.start.length() == 0 ? "" : Json.form("start", range.start))
             + (range.end.length() == 0 ? "" : Json.form("end", range.end));
-    var call =
-        new Call(
+    Call call =
+        Call.unrepeatedWrite(
             "/v1/range?" + (bounds.isEmpty() ? "all=true" : bounds.substring(1)) + "&",
             new byte[0]);
     call.method = "DELETE";
-    call.isWrite = true;
     return call(call, result -> null);
+  }
+
+  /**
+   * Sets up to 10,000 keys. It is faster than a transaction, but not atomic: after {@code
+   * IN_DOUBT}, any of them may be set.
+   */
+  public CompletableFuture<Void> multiPut(Map<Bytes, Bytes> rows, Ttl ttl) {
+    ensure(!ttl.keeps, "a multi-put cannot keep TTLs");
+    ObjectNode body = Json.keys(List.of()).put("value_encoding", "base64").put("ttl_ms", ttl.ms);
+    ArrayNode keys = body.putArray("keys");
+    ArrayNode values = body.putArray("values");
+    rows.forEach(
+        (key, value) -> {
+          keys.add(key.array);
+          values.add(value.array);
+        });
+    return call(Call.unrepeatedWrite("/v1/multi-put?", Json.write(body)), result -> null);
+  }
+
+  /**
+   * Deletes up to 10,000 keys. It is not atomic: after {@code IN_DOUBT}, any of them may be
+   * deleted.
+   */
+  public CompletableFuture<Void> multiDelete(List<Bytes> keys) {
+    byte[] body = Json.write(Json.keys(keys));
+    return call(Call.unrepeatedWrite("/v1/multi-delete?", body), result -> null);
+  }
+
+  /** Counts the keys of a range in the stores. It is no snapshot. */
+  public CompletableFuture<Long> count(Range range) {
+    var call = new Call("/v1/count?", ("partial" + range.toForm()).getBytes(UTF_8));
+    call.hasHeartbeats = true;
+    // A long count comes in parts, each with the client's timeout.
+    return leaveLoop(session.start(call))
+        .thenCompose(
+            part -> {
+              long counted = part.get("count").asLong();
+              return part.has("next")
+                  ? count(Range.between(Json.bytesIn(part, "next"), range.end))
+                      .thenApply(rest -> counted + rest)
+                  : CompletableFuture.completedFuture(counted);
+            });
   }
 
   /** Restarts the key's TTL if it is as expected. */
@@ -110,12 +152,12 @@ public final class AsyncClient {
    * TTL.
    */
   public CompletableFuture<Long> add(Bytes key, long by, Ttl ttl) {
-    return count(Json.operation("add", key).put("by", by).put("ttl_ms", ttl.ms));
+    return writeForNumber(Json.operation("add", key).put("by", by).put("ttl_ms", ttl.ms));
   }
 
   /** Returns the value's new length. The key keeps its TTL. */
   public CompletableFuture<Long> append(Bytes key, Bytes more) {
-    return count(Json.operation("append", key, more));
+    return writeForNumber(Json.operation("append", key, more));
   }
 
   /**
@@ -123,12 +165,12 @@ public final class AsyncClient {
    * only reads it.
    */
   public CompletableFuture<Long> nextSequence(Bytes key, long count) {
-    return count(Json.operation("sequence", key).put("count", count));
+    return writeForNumber(Json.operation("sequence", key).put("count", count));
   }
 
   /** Sets the sequence's next number, and returns the previous one. Numbers may repeat. */
   public CompletableFuture<Long> resetSequence(Bytes key, long to) {
-    return count(Json.operation("reset_sequence", key).put("to", to));
+    return writeForNumber(Json.operation("reset_sequence", key).put("to", to));
   }
 
   /**
@@ -195,7 +237,7 @@ public final class AsyncClient {
         result -> result.get("applied").asBoolean());
   }
 
-  private CompletableFuture<Long> count(ObjectNode write) {
+  private CompletableFuture<Long> writeForNumber(ObjectNode write) {
     return call(
         Call.write(Call.BATCH, write), result -> kept(result, "number").get("number").asLong());
   }

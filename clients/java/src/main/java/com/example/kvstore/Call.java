@@ -1,15 +1,18 @@
 package com.example.kvstore;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /** One call with its retries. Its caller sets it up, and then the loop owns it. */
 final class Call {
   static final String BATCH = "/v1/batch?packed&";
   static final String RENEW = "/v1/renew?";
   static final String WATCH = "/v1/watch?";
+  static final String SCAN_STREAM = "/v1/scan-stream?";
 
   /**
    * A problem after a conflict, a failed condition, or a lock that is held, and otherwise the
@@ -31,11 +34,16 @@ final class Call {
   boolean hasHeartbeats;
 
   boolean isWrite;
+  boolean isRepeatable = true;
 
   /** A write gets it when it is first sent. */
   String idempotencyKey;
 
   long firstSent;
+
+  /** The value of a call of a batch, which follows the batch's JSON. */
+  byte[] raw = {};
+
   long timeoutMs;
   long deadline;
 
@@ -55,7 +63,7 @@ final class Call {
   int attemptCount;
   boolean isInDoubt;
 
-  /** Of a watch, after its first batch. */
+  /** Of a stream, after its first line. */
   Connection stream;
 
   Call(String target, byte[] body) {
@@ -75,9 +83,49 @@ final class Call {
     return call;
   }
 
-  /** A range delete takes no idempotency key. */
-  boolean isRepeatable() {
-    return !method.equals("DELETE");
+  /** A write of a batch, whose value is sent as raw bytes. */
+  static Call write(ObjectNode operation, Bytes value) {
+    Call call = write(BATCH, operation.put("raw", value.array.length));
+    call.raw = value.array;
+    return call;
+  }
+
+  /** A write that takes no idempotency key, so a copy could replace later writes. */
+  static Call unrepeatedWrite(String target, byte[] body) {
+    var call = new Call(target, body);
+    call.isWrite = true;
+    call.isRepeatable = false;
+    return call;
+  }
+
+  /** Whether the caller reads the lines after the first by itself. */
+  static boolean isStream(String target) {
+    return target.startsWith(WATCH) || target.startsWith(SCAN_STREAM);
+  }
+
+  /**
+   * Blocks until the next line of its stream. Null = the stream has ended, failed or become silent,
+   * or the wait is over.
+   */
+  JsonNode nextLine(BooleanSupplier isOver) {
+    JsonNode line = null;
+    stream.movedAt = Loop.now();
+    try {
+      while (line == null
+          && !isOver.getAsBoolean()
+          && !site.isLeft
+          && Loop.now() < stream.movedAt + Exchange.SILENCE_MS) {
+        line = stream.next();
+      }
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+      throw new KvException(KvException.Kind.INTERRUPTED, "the call was interrupted");
+    }
+    return line == null || line.isMissingNode() || line.has("problem") ? null : line;
+  }
+
+  int byteCount() {
+    return body.length + raw.length;
   }
 
   boolean isShared() {

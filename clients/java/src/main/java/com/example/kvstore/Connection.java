@@ -29,6 +29,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
   static final String REFUSED = "the connection was refused";
 
   private static final int PIECE_BYTES = 64 << 10;
+  private static final int PIECES_AHEAD = 16;
   private static final JsonNode END = MissingNode.getInstance();
 
   volatile long movedAt = Loop.now();
@@ -36,7 +37,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
 
   private final Loop loop;
   private final Lines lines = new Lines();
-  private final boolean isWatch;
+  private final boolean isStream;
   private final Consumer<JsonNode> reader;
 
   /** Is told why the response has ended, unless it was closed. */
@@ -44,12 +45,12 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
 
   private final Future<?> response;
 
-  /** Of a watch, after its first batch. */
+  /** Of a stream, after its first line. */
   private BlockingQueue<JsonNode> unread;
 
   private volatile int status;
   private volatile Flow.Subscription subscription;
-  private boolean hasDemand = true;
+  private int demandedCount = PIECES_AHEAD;
   private boolean isClosed;
 
   Connection(
@@ -63,7 +64,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
     this.loop = store.loop;
     this.reader = reader;
     this.onEnd = onEnd;
-    isWatch = path.startsWith(Call.WATCH);
+    isStream = Call.isStream(path);
     HttpRequest.Builder request =
         HttpRequest.newBuilder(URI.create(store.url + path)).header("Sec-Kv-Client", "java/0.8.0");
     headers.forEach(request::header);
@@ -80,8 +81,9 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
    * ended.
    */
   JsonNode next() throws InterruptedException {
+    JsonNode line = unread.poll(Loop.LOOK_MS, TimeUnit.MILLISECONDS);
     loop.execute(this::demand);
-    return unread.poll(Loop.LOOK_MS, TimeUnit.MILLISECONDS);
+    return line;
   }
 
   void close() {
@@ -93,12 +95,15 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
       response.cancel(true);
     }
     isClosed = true;
+    if (unread != null) {
+      unread.add(END);
+    }
   }
 
   @Override
   public void onSubscribe(Flow.Subscription given) {
     subscription = given;
-    given.request(isWatch ? 1 : Long.MAX_VALUE);
+    given.request(isStream ? PIECES_AHEAD : Long.MAX_VALUE);
   }
 
   @Override
@@ -107,7 +112,7 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
         () -> {
           movedAt = Loop.now();
           hasReceived = true;
-          hasDemand = false;
+          demandedCount--;
           try {
             for (ByteBuffer piece : pieces) {
               take(piece);
@@ -200,11 +205,11 @@ final class Connection implements Flow.Subscriber<List<ByteBuffer>> {
     }
   }
 
-  /** A slow reader of a watch holds its store back. */
+  /** A slow reader of a stream holds its store back. */
   private void demand() {
-    if (isWatch && !hasDemand && (unread == null || unread.isEmpty())) {
-      hasDemand = true;
-      subscription.request(1);
+    if (isStream && demandedCount <= PIECES_AHEAD / 2 && (unread == null || unread.isEmpty())) {
+      subscription.request(PIECES_AHEAD - demandedCount);
+      demandedCount = PIECES_AHEAD;
     }
   }
 

@@ -63,13 +63,13 @@ final class Exchange {
   boolean hasRoomFor(Call call) {
     return !ended.isDone()
         && open.size() < CALLS_MAX
-        && byteCount + call.body.length <= SHARED_BYTES_MAX;
+        && byteCount + call.byteCount() <= SHARED_BYTES_MAX;
   }
 
   void join(Call call) {
     open.add(call);
     callCount++;
-    byteCount += call.body.length;
+    byteCount += call.byteCount();
     if (!hasRoomFor(call)) {
       gathered.complete(null);
     }
@@ -92,7 +92,7 @@ final class Exchange {
     String random = null;
     for (int index = 0; index < open.size(); index++) {
       Call call = open.get(index);
-      if (call.isWrite && call.isRepeatable() && call.idempotencyKey == null) {
+      if (call.isWrite && call.isRepeatable && call.idempotencyKey == null) {
         random = random == null ? Json.randomHex(16) : random;
         call.idempotencyKey = random + index;
       }
@@ -102,7 +102,7 @@ final class Exchange {
   /** Silence never ends an attempt. A copy follows when all attempts are silent. */
   private void look() {
     endOverdue();
-    if (first.isRepeatable()
+    if (first.isRepeatable
         && !open.isEmpty()
         && lastStore != null
         && Loop.now() >= copyAt
@@ -225,7 +225,7 @@ final class Exchange {
       } else if (!concerned.isEmpty() && open.contains(concerned.get(0))) {
         Call call = concerned.get(0);
         site.current = site.current == attempts.get(0).store ? store : site.current;
-        if (call.target.equals(Call.WATCH)) {
+        if (Call.isStream(call.target)) {
           connection.detach();
           call.stream = connection;
         }
@@ -283,7 +283,8 @@ final class Exchange {
         }
         body.write('}');
       }
-      body.writeBytes("]}".getBytes(UTF_8));
+      body.writeBytes("]}\n".getBytes(UTF_8));
+      calls.forEach(call -> body.writeBytes(call.raw));
       return body.toByteArray();
     }
   }

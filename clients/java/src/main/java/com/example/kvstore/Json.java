@@ -50,7 +50,12 @@ final class Json {
   }
 
   static ObjectNode put(Bytes key, Bytes value, Ttl ttl) {
-    ObjectNode put = operation("put", key, value);
+    return with(put(key, ttl), "value", value);
+  }
+
+  /** Without its value. */
+  static ObjectNode put(Bytes key, Ttl ttl) {
+    ObjectNode put = operation("put", key);
     return ttl == Ttl.NONE ? put : put.put("ttl_ms", ttl.ms).put("keep_ttl", ttl.keeps);
   }
 

@@ -132,6 +132,18 @@ public final class KvClient implements AutoCloseable {
     write(() -> direct.deleteRange(range));
   }
 
+  public void multiPut(Map<Bytes, Bytes> rows, Ttl ttl) {
+    write(() -> direct.multiPut(rows, ttl));
+  }
+
+  public void multiDelete(List<Bytes> keys) {
+    write(() -> direct.multiDelete(keys));
+  }
+
+  public long count(Range range) {
+    return read(direct.count(range));
+  }
+
   public boolean touch(Bytes key, Expected expected, Duration ttl) {
     return write(() -> direct.touch(key, expected, ttl));
   }

@@ -17,9 +17,10 @@ import java.util.concurrent.CompletableFuture;
 
 /** What a scan reads. Its methods change it, and return it. */
 public final class Scan {
+  static final int PAGE_ROWS = 9999;
+
   // A caller may want only the first rows.
   private static final int FIRST_PAGE_ROWS = 1000;
-  private static final int PAGE_ROWS = 9999;
 
   final Range range;
   long limit = Long.MAX_VALUE;
@@ -67,28 +68,19 @@ public final class Scan {
   }
 
   Iterator<Entry> iterator(Session session) {
-    return new Parts<>() {
-      private long left = limit;
-      private String token;
-
-      @Override
-      List<Entry> read() {
-        if (left == 0) {
-          return null;
-        }
-        Page page = KvClient.read(Scan.this.read(session, token, left, false));
-        token = page.token().orElse(null);
-        left = token == null ? 0 : left - page.rows().size();
-        return page.rows();
-      }
-    };
+    return new ScanReader(session, this);
   }
 
   /** Reads up to so many rows after a token, in one request. */
   CompletableFuture<Page> read(Session session, String token, long rows, boolean looksAhead) {
+    long limit = Math.min(rows, token == null ? FIRST_PAGE_ROWS : PAGE_ROWS);
+    return session.start(newCall("/v1/scan?", token, limit, looksAhead)).thenApply(Scan::unpack);
+  }
+
+  Call newCall(String target, String token, long rows, boolean looksAhead) {
     String form =
         "packed&limit="
-            + Math.min(rows, token == null ? FIRST_PAGE_ROWS : PAGE_ROWS)
+            + rows
             + (delimiter == null
                 ? range.toForm()
                 : Json.form("prefix", range.start) + Json.form("delimiter", delimiter))
@@ -97,10 +89,10 @@ public final class Scan {
             + (looksAhead ? "&look_ahead" : "")
             + (view == null ? "" : "&view=" + URLEncoder.encode(view.handle(), UTF_8))
             + (token == null ? "" : Json.form("continuation", Bytes.of(token)));
-    return session.start(new Call("/v1/scan?", form.getBytes(UTF_8))).thenApply(Scan::unpack);
+    return new Call(target, form.getBytes(UTF_8));
   }
 
-  private static Page unpack(JsonNode page) {
+  static Page unpack(JsonNode page) {
     byte[] raw = Json.rawOf(page).array;
     ByteBuffer records = ByteBuffer.wrap(raw).order(ByteOrder.LITTLE_ENDIAN);
     List<Entry> rows = new ArrayList<>();

@@ -85,7 +85,7 @@ final class Session {
       sites.survey();
     }
     if (call.isInDoubt && !Json.is(problem, "kind", "wrong_value")) {
-      if (isFinal || isNotPrimary || !call.isRepeatable()) {
+      if (isFinal || isNotPrimary || !call.isRepeatable) {
         giveUp(call);
         return;
       }

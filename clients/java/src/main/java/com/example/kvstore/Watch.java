@@ -101,19 +101,7 @@ public final class Watch implements Iterable<Changes>, AutoCloseable {
   /** Null = the stream has ended or is silent, so another store has to continue. */
   private JsonNode receive() {
     Call open = call;
-    JsonNode batch = null;
-    open.stream.movedAt = Loop.now();
-    try {
-      while (batch == null
-          && !isOver()
-          && !open.site.isLeft
-          && Loop.now() < open.stream.movedAt + Exchange.SILENCE_MS) {
-        batch = open.stream.next();
-      }
-    } catch (InterruptedException interrupt) {
-      Thread.currentThread().interrupt();
-      throw new KvException(Kind.INTERRUPTED, "the watch was interrupted");
-    }
+    JsonNode batch = open.nextLine(this::isOver);
     if (batch != null && batch.has("cursor")) {
       return batch;
     }

@@ -125,6 +125,7 @@ final class Driver {
       case "touch" -> kv.touch(bytes[0], Expected.value(bytes[1]), seconds(text[2]));
       case "append" -> kv.append(bytes[0], bytes[1]);
       case "sequence" -> kv.nextSequence(bytes[0], Long.parseLong(text[1]));
+      case "count" -> kv.count(Range.prefix(text[0]));
       case "scan" -> textOf(kv.scan(Scan.prefix(text[0])));
       case "list" -> textOf(kv.scan(Scan.level(bytes[0], Bytes.of("/"))));
       case "page" -> {
@@ -165,6 +166,9 @@ final class Driver {
   private void run(String op, List<String> words) {
     switch (op) {
       case "delete_range" -> kv.deleteRange(Range.prefix(words.get(0)));
+      case "multi_put" ->
+          kv.multiPut(words.stream().collect(Collectors.toMap(Bytes::of, Bytes::of)), Ttl.NONE);
+      case "multi_delete" -> kv.multiDelete(words.stream().map(Bytes::of).toList());
       case "batch" -> kv.run(tx -> words.forEach(key -> tx.put(key, "")));
       case "fenced_put" ->
           kv.run(
