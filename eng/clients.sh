@@ -3,7 +3,7 @@
 #
 #   eng/clients.sh                     builds them with their drivers, and their packages into artifacts/clients
 #   eng/clients.sh --lint              the same, and runs their formatters and linters, which change nothing
-#   eng/clients.sh --bench             the same, and builds their loads for bench/turns
+#   eng/clients.sh --bench             the same, and builds their drivers and those of etcd for bench/turns
 #   eng/clients.sh --format            lays their code out
 #   eng/clients.sh --test LIBRARY      runs a library's own tests against the cluster in KVCTL_SEEDS
 #   eng/clients.sh --try LIBRARY DIR   installs it in DIR, and runs the programs DIR/first and DIR/all of LibraryTests
@@ -50,29 +50,54 @@ lint() {
   checkstyle -c clients/java/checkstyle.xml clients/java/src bench/libraries
   [ -z "$(gofmt -l clients/go bench/libraries)" ] || stop "gofmt would change $(gofmt -l clients/go bench/libraries)"
   (cd clients/go && go vet ./... && staticcheck ./...)
-  build_loads
+  build_drivers
 }
 
-# Each load is a program that is named after its library.
-build_loads() {
+# Each driver of bench/turns/table.py is a program that is named after its system and its language.
+build_drivers() {
   local folder=$output/bench
   rm -rf "$folder"
   mkdir -p "$folder"
-  cp bench/libraries/load.mts "$folder"
+  cp bench/libraries/{driver,kvstore}.mts "$folder"
   (cd "$folder" && compile_typescript)
-  javac -Xlint:all -Werror -cp clients/java/target/classes -d "$folder" bench/libraries/Load.java
+  add_script kvstore-typescript "node $folder/kvstore.mjs"
   copy_jars "$folder"
-  printf '#!/bin/sh\nexec node "%s/load.mjs" "$@"\n' "$folder" >"$folder/typescript"
-  printf '#!/bin/sh\nexec java -cp "%s:%s/*" Load "$@"\n' "$folder" "$folder" >"$folder/java"
-  chmod +x "$folder/typescript" "$folder/java"
-  go -C bench/libraries/go build -o "$folder/go"
+  javac -Xlint:all,-path -Werror -cp "$folder/*" -d "$folder" bench/libraries/java/*.java
+  add_script kvstore-java "java -cp '$folder:$folder/*' Driver"
+  add_script etcd-java "java -cp '$folder:$folder/*' Driver"
+  go -C bench/libraries/go build -o "$folder/kvstore-go"
+}
+
+# Debian's package of etcd's Go client conflicts with protoc-gen-go, so it is only unpacked, with all that it needs.
+build_etcd_drivers() {
+  local folder=$output/bench sources=$output/etcd-go package
+  cp bench/libraries/etcd.mts "$folder"
+  npm install --no-audit --no-fund --silent --prefix "$folder" etcd3@1.1.2
+  (cd "$folder" && compile_typescript --skipLibCheck)
+  add_script etcd-typescript "node $folder/etcd.mjs"
+  if [ ! -d "$sources/usr/share/gocode" ]; then
+    mkdir -p "$sources"
+    # etcd builds with version 1.3 of Go's protobuf, whose files those of 1.5 would replace.
+    apt-cache depends --recurse --important golang-etcd-server-dev | grep '^golang-.*-dev$' | grep -v protobuf-1-5 |
+      (cd "$sources" && xargs apt-get -qq -o APT::Sandbox::User=root download)
+    for package in "$sources"/*.deb; do
+      dpkg-deb --extract "$package" "$sources"
+    done
+  fi
+  GO111MODULE=off GOPATH=$sources/usr/share/gocode \
+    go -C bench/libraries/go build -tags etcd -gcflags=-lang=go1.23 -o "$folder/etcd-go"
+}
+
+add_script() {
+  printf '#!/bin/sh\nexec %s "$@"\n' "$2" >"$output/bench/$1"
+  chmod +x "$output/bench/$1"
 }
 
 # In the working directory, with the built package.
 compile_typescript() {
   local modules=$root/clients/typescript/node_modules
   npm install --offline --no-audit --no-fund --silent --prefix . "$output"/kvstore-*.tgz
-  "$modules/.bin/tsc" --strict --target es2022 --module nodenext --typeRoots "$modules/@types" --types node ./*.mts
+  "$modules/.bin/tsc" --strict --target es2022 --module nodenext --typeRoots "$modules/@types" --types node "$@" ./*.mts
 }
 
 copy_jars() {
@@ -130,10 +155,8 @@ case "${1:-}" in
     ;;
   --bench)
     build
-    build_loads
-    # etcd's own client is in Debian's golang-etcd-server-dev.
-    [ ! -d /usr/share/gocode/src/go.etcd.io ] || GO111MODULE=off GOPATH=/usr/share/gocode \
-      go -C bench/libraries/go build -tags etcd -gcflags=-lang=go1.23 -o "$output/bench/etcd-go"
+    build_drivers
+    build_etcd_drivers
     ;;
   --format)
     biome check --write clients/typescript bench/libraries

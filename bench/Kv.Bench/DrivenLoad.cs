@@ -50,7 +50,7 @@ internal sealed class DrivenLoad(Workload workload, OpenLoop open)
         }
     }
 
-    private static Task<string?> ReadLineOffThePoolAsync() => Task.Factory.StartNew(
+    public static Task<string?> ReadLineOffThePoolAsync() => Task.Factory.StartNew(
         Console.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private async Task<long[]> ObeyAsync(string[] words)

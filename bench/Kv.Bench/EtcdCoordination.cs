@@ -26,7 +26,6 @@ internal sealed class EtcdCoordination(Func<GrpcChannel> channel) : ICoordinatio
     private readonly ConcurrentQueue<(TaskCompletionSource Created, Action OnChange)> _creating = new();
     private GrpcDuplexCall<WatchRequest, WatchResponse>? _stream;
     private Task _reading = Task.CompletedTask;
-    private long _lastLease;
 
     public async Task WatchAsync(byte[] start, byte[] end, Action onChange)
     {
@@ -49,7 +48,7 @@ internal sealed class EtcdCoordination(Func<GrpcChannel> channel) : ICoordinatio
     {
         if (!_leases.TryDequeue(out long lease))
         {
-            lease = Interlocked.Increment(ref _lastLease);
+            lease = Random.Shared.NextInt64(2, long.MaxValue);
             await channel().CallUnaryAsync(Grant, new LeaseGrantRequest { Id = lease, Ttl = 86_400 });
         }
 

@@ -23,6 +23,12 @@ if (args is ["--queues", var jobs])
 }
 #endif
 
+if (args is ["--table", var face, var system, var addresses, var directory])
+{
+    await Kv.Bench.Table.TableDriver.RunAsync(face, system, addresses.Split(','), directory);
+    return 0;
+}
+
 BenchOptions options;
 try
 {

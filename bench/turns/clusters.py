@@ -1,6 +1,7 @@
 """A cluster on loopback with its load generator: one side of a comparison."""
 
 import contextlib
+import functools
 import http.client
 import itertools
 import json
@@ -23,6 +24,9 @@ BENCH = "bench/Kv.Bench/bin/Release/net10.0"
 PYTHON_CLIENTS = ("asyncio", "threads")
 ONE_LEADER = "leaders=together"
 
+# A client in .NET has its final code and number of threads from the start.
+STEADY = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
+
 # Outgoing connections use higher ports.
 _ports = itertools.count(10_000 + os.getpid() % 64 * 300)
 
@@ -43,6 +47,9 @@ class Shape:
     via: str | None = None
 
     sync_delay_ms: float = 0
+
+    # Where the regions meet; none = the regions divide all keys of 8 bytes evenly.
+    split_keys: tuple[str, ...] = ()
 
     def on_disk(self, command: list[str]) -> list[str]:
         """Returns the command that runs a store with the delay of its syncs."""
@@ -75,6 +82,7 @@ def wait_until(what: str, holds: Callable[[], bool]) -> None:
         time.sleep(0.3)
 
 
+@functools.cache
 def load_generator(checkout: Path) -> Path:
     """This checkout's loads, with the client library of the given one."""
     if not (checkout / BENCH).is_dir():
@@ -105,12 +113,12 @@ class Cluster:
         self.stores: list[subprocess.Popen[bytes]] = []
         self._services: list[subprocess.Popen[bytes]] = []
         self.load: subprocess.Popen[str] | None = None
-        self._checkout = ROOT if self.target == "etcd" else Path(self.target).resolve()
+        self.checkout = ROOT if self.target == "etcd" else Path(self.target).resolve()
         self._environment = {name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")}
         self._environment.update(variable.partition("=")[::2] for variable in variables if variable != ONE_LEADER)
         self._clients = [new_address() for _ in range(shape.stores)]
         self._peers = [new_address() for _ in range(shape.stores)]
-        self._http: list[str] = self._clients if self.target == "etcd" else []
+        self.http: list[str] = self._clients if self.target == "etcd" else []
         self.seeds = ",".join(self._clients)
 
     @property
@@ -129,7 +137,8 @@ class Cluster:
         for client, peer in zip(self._clients, self._peers):
             self._start_store(client, peer, "--wait-init")
         wait_until("the stores listen", self._is_listening)
-        boundaries = [f"--split-key=0x{2**64 * i // self.shape.regions:016x}" for i in range(1, self.shape.regions)]
+        even = [f"0x{2**64 * i // self.shape.regions:016x}" for i in range(1, self.shape.regions)]
+        boundaries = [f"--split-key={key}" for key in self.shape.split_keys or even]
         self.kvctl("cluster", "init", "--founders", ",".join(self._peers), *boundaries)
         if self.shape.secure:
             self._enable_access_control()
@@ -141,27 +150,20 @@ class Cluster:
         self._start_store(new_address(), new_address(), "--join", self._peers[0])
 
     def _load_command(self) -> list[str]:
-        if library := self._environment.get("BENCH_LIBRARY"):
-            program = ROOT / "artifacts/clients/bench" / ("etcd-" * (self.target == "etcd") + library)
-            if not program.exists():
-                raise BenchError(f"there is no load {program.name}: run eng/clients.sh --bench")
-            return [str(program), self.seeds, str(self.shape.keys), str(self.shape.value_bytes)]
         if self.shape.via in PYTHON_CLIENTS:
-            command = ["env", f"PYTHONPATH={self._checkout / 'clients/python/src'}", sys.executable]
+            command = ["env", f"PYTHONPATH={self.checkout / 'clients/python/src'}", sys.executable]
             command += [str(ROOT / "bench/turns/python_load.py"), self.shape.via, self.seeds]
             return [*command, str(self.shape.keys), str(self.shape.value_bytes)]
-        command = [str(load_generator(self._checkout)), "--drive", self.seeds]
+        command = [str(load_generator(self.checkout)), "--drive", self.seeds]
         command += ["--keys", str(self.shape.keys), "--value", str(self.shape.value_bytes)]
         command += ["--etcd", self.seeds] if self.target == "etcd" else []
-        command += ["--via", self.shape.via, "--http", ",".join(self._http)] if self.shape.via else []
+        command += ["--via", self.shape.via, "--http", ",".join(self.http)] if self.shape.via else []
         return command
 
     def start_load(self, *, fills: bool = True) -> None:
         command = self._load_command()
-        # The client has its final code and number of threads from the start.
-        steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
         self.load = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=steady | self._environment
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=STEADY | self._environment
         )
         self.ask("fill" if fills else "take")
         if quota := self._environment.get("BENCH_QUOTA"):
@@ -198,7 +200,7 @@ class Cluster:
         """Of all stores since their start. They must not be frozen."""
         metric = "go_memstats_alloc_bytes_total" if self.target == "etcd" else "dotnet_gc_heap_total_allocated"
         total = 0.0
-        for address in self._http:
+        for address in self.http:
             with contextlib.closing(http.client.HTTPConnection(address, timeout=30)) as connection:
                 connection.request("GET", "/metrics")
                 lines = connection.getresponse().read().decode().splitlines()
@@ -221,11 +223,13 @@ class Cluster:
             self.load.wait()
         shutil.rmtree(self.folder)
 
+    @property
+    def kvctl_path(self) -> Path:
+        program = Path(self._environment.get("BENCH_KVCTL", self.checkout / "artifacts/native/kvctl"))
+        return program if program.exists() else self.checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
+
     def _kvctl_command(self, words: tuple[str, ...]) -> list[str]:
-        program = Path(self._environment.get("BENCH_KVCTL", self._checkout / "artifacts/native/kvctl"))
-        if not program.exists():
-            program = self._checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
-        return [str(program), *words, "--seeds", self.seeds, "--output", "json", "--timeout", "1m"]
+        return [str(self.kvctl_path), *words, "--seeds", self.seeds, "--output", "json", "--timeout", "1m"]
 
     def _require_running(self) -> None:
         if any(store.poll() is not None for store in self.stores):
@@ -248,10 +252,10 @@ class Cluster:
             )
 
     def _start_store(self, client: str, peer: str, *more: str) -> None:
-        program = self._environment.get("KVSERVER_PATH", str(self._checkout / "artifacts/native/kvserver"))
-        self._http.append(new_address())
-        command = [program, "--data", f"store{len(self.stores)}", "--listen-http", self._http[-1]]
-        command += ["--set", "http.api=true"] if self.shape.via == "http" else []
+        program = self._environment.get("KVSERVER_PATH", str(self.checkout / "artifacts/native/kvserver"))
+        self.http.append(new_address())
+        command = [program, "--data", f"store{len(self.stores)}", "--listen-http", self.http[-1]]
+        command += ["--set", "http.api=true"]
         command += ["--set", f"labels=name=store{len(self.stores)}"] if self._prefers_one_store else []
         command += ["--listen-client", client, "--listen-peer", peer, *more]
         if self.shape.secure:
@@ -268,6 +272,7 @@ class Cluster:
             command = ["etcd", f"--name=m{i}", f"--initial-cluster={everyone}", f"--quota-backend-bytes={8 << 30}"]
             command += [f"--{name}-client-urls=http://{client}" for name in ("listen", "advertise")]
             command += [f"--{name}-peer-urls=http://{peer}" for name in ("listen", "initial-advertise")]
+            command += ["--max-txn-ops=20000", f"--max-request-bytes={10 << 20}"]
             self._spawn([*command, "--log-level=error"])
 
     def _enable_access_control(self) -> None:

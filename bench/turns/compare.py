@@ -11,6 +11,7 @@ import sys
 import time
 
 from clusters import PYTHON_CLIENTS, BenchError, Cluster, Shape
+from cpu_quota import limit_cpu
 from delay import DelayedLoopback
 from programs import PREFIX, Program
 from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times, unfrozen_block
@@ -39,12 +40,15 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--via", choices=["grpc", "http", *PYTHON_CLIENTS], help="puts and gets of another client")
     parser.add_argument("--cloud", action="store_true", help=f"every sync takes {CLOUD_SYNC_MS} ms longer")
     parser.add_argument("--rtt", type=float, default=0, help="milliseconds added to each round trip; needs root")
+    parser.add_argument("--quota", type=float, default=0, help="cores that each store may use; needs cgroups")
     parser.add_argument("--threads", action="store_true", help="also print CPU time by thread, and allocation")
     options = parser.parse_args()
     if len(options.sides) > SIDES_MAX:
         parser.error(f"at most {SIDES_MAX} sides can take turns")
     if not 0 <= options.rtt <= RTT_MS_MAX:
         parser.error(f"--rtt is 0 to {RTT_MS_MAX}; distance.py measures longer lines")
+    if options.quota and not (0.1 <= options.quota <= 1 and all(PREFIX not in side for side in options.sides)):
+        parser.error("--quota is 0.1 to 1, and is not available with command=PATH")
     if options.tls and (options.via or any(side.startswith(PREFIX) for side in options.sides)):
         parser.error("--tls is not available with --via or command=PATH")
     if "import:" in options.loads and any(side == "etcd" or side.startswith(PREFIX) for side in options.sides):
@@ -99,7 +103,7 @@ def main() -> None:
     shape = Shape(options.regions, options.keys, options.value, options.tls, via=options.via, sync_delay_ms=delay)
     if options.rtt > 0:
         DelayedLoopback().set_round_trip(options.rtt)
-    with contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as cgroups, contextlib.ExitStack() as stack:
         sides: list[Cluster | Program] = [
             Program(side, shape)
             if side.startswith(PREFIX)
@@ -111,6 +115,8 @@ def main() -> None:
             cluster.start()
         for cluster in clusters:
             cluster.start_load()
+            for store in cluster.stores if options.quota else []:
+                limit_cpu(store.pid, options.quota, cgroups)
         for load in options.loads.split(","):
             kind, _, count = load.partition(":")
             if kind == "import":

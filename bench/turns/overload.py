@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from clusters import BenchError, Cluster, Shape
-from scale_out import limit_cpu
+from cpu_quota import limit_cpu
+from scale_out import STORE_CORES
 
 DONE, FAILED, IN_DOUBT, WRONG = range(4)
 CLIENTS = {"dotnet": None, "python": "asyncio", "http": "http"}
@@ -144,7 +145,7 @@ def limited_cluster(side: str, client: str, kind: str, limits_cpu: bool) -> Iter
         # By HTTP, the hot key gets adds. Thousands of those share a sync.
         if limits_cpu or kind in READS or (client, kind) == ("http", "hot"):
             for store in cluster.stores:
-                limit_cpu(store.pid, cgroups)
+                limit_cpu(store.pid, STORE_CORES, cgroups)
         else:
             (cluster.folder / "disk-rate").write_text(str(DISK_BYTES_PER_SECOND))
         yield cluster

@@ -3,8 +3,6 @@
 
 import argparse
 import contextlib
-import os
-import re
 import signal
 import subprocess
 import sys
@@ -13,27 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from clusters import BenchError, Cluster, Shape, wait_until
+from cpu_quota import limit_cpu
 from turns import Tally, measure, ratio_of, report
 
 CALLERS_PER_STORE = 85
-PERIOD_US = 10_000
-QUOTA_US = 1_000
-
-
-def limit_cpu(pid: int, cleanup: contextlib.ExitStack) -> None:
-    """Puts the process into a new cgroup below that of this script."""
-    own = Path("/proc/self/cgroup").read_text()
-    if first := re.search(r"[:,]cpu(?:,\w+)*:(.*)", own):
-        parent = f"/sys/fs/cgroup/cpu{first[1]}"
-        files = {"cpu.cfs_period_us": f"{PERIOD_US}", "cpu.cfs_quota_us": f"{QUOTA_US}"}
-    else:
-        parent = "/sys/fs/cgroup" + own.rpartition("::")[2].strip()
-        files = {"cpu.max": f"{QUOTA_US} {PERIOD_US}"}
-    group = Path(parent, f"kvturns-{os.getpid()}-{pid}")
-    group.mkdir()
-    cleanup.callback(group.rmdir)
-    for name, text in (files | {"cgroup.procs": f"{pid}"}).items():
-        (group / name).write_text(text)
+STORE_CORES = 0.1
 
 
 def fix_groups(cluster: Cluster) -> None:
@@ -113,7 +95,7 @@ def main() -> None:
         for cluster in clusters:
             cluster.start_load()
             for store in cluster.stores:
-                limit_cpu(store.pid, cgroups)
+                limit_cpu(store.pid, STORE_CORES, cgroups)
         for kind in options.kinds:
             loads = {cluster: f"{kind} {CALLERS_PER_STORE * len(cluster.stores)}" for cluster in clusters}
             results[kind] = measure(loads, options.seconds, freezes=False)

@@ -1,4 +1,4 @@
-module load
+module driver
 
 go 1.23
 
