@@ -20,6 +20,7 @@ from table_plan import ATOMIC, DRAFT_COUNT, Plan, Work
 from turns import thread_times
 
 TURN_SECONDS = 0.05
+FIRST_WARM_UP_SECONDS = 2
 WARM_UP_SECONDS = 0.2
 ROUNDS_MIN = 3
 
@@ -83,6 +84,14 @@ def is_resting(clusters: list[Cluster]) -> bool:
     return sum(thread_times(cluster).total() for cluster in clusters) - before < IDLE_CORES * 0.5e9
 
 
+def warm_up(drivers: list[Driver | CommandLine], plan: Plan) -> None:
+    """Runs the calls of one key until a just-in-time compiler has seen their common code."""
+    for driver in drivers:
+        if isinstance(driver, Driver):
+            for operation in "get", "put":
+                driver.run(Work(operation, "rows", plan.value_bytes, callers=4), FIRST_WARM_UP_SECONDS)
+
+
 def measure(drivers: list[Driver | CommandLine], fillers: list[Driver], plan: Plan, cell: Cell, seconds: float) -> None:
     """The sides take turns, and each goes first in every second round."""
     work = cell.work
@@ -119,8 +128,11 @@ def run_interface(
         for cluster in clusters:
             drivers.append(CommandLine(cluster, plan) if interface == "kvctl" else Driver(interface, cluster, plan))
             stack.callback(drivers[-1].close)
+        warm_up(drivers, plan)
         for cell in cells:
             measure(drivers, fillers, plan, cell, options.seconds)
+            if cell.work.writes_much:
+                wait_until("the stores rest", lambda: is_resting(clusters))
             print(cell, file=sys.stderr, flush=True)
     return cells
 

@@ -30,6 +30,12 @@ class Work:
         return f"{self.operation} {self.keys} {self.value_bytes} {self.count} {self.callers}"
 
     @property
+    def writes_much(self) -> bool:
+        """Whether flushes and compactions may follow."""
+        is_write = self.operation in ("put", "multi_put", "delete", "delete_range", *ATOMIC)
+        return is_write and (self.keys != "rows" or self.count * self.callers > 100)
+
+    @property
     def title(self) -> str:
         size = f" {self.value_bytes >> 10} KiB" if self.keys == "large" else ""
         count = f" {self.count}" if self.count > 1 else ""
