@@ -15,38 +15,50 @@ public sealed class GrpcMethod<TRequest, TResponse>
     /// <summary>Throws <see cref="ArgumentException"/> when the service has no such method or its messages are of other
     /// types.</summary>
     public GrpcMethod(ServiceDescriptor service, string name)
+        : this(service.FindMethodByName(name)
+            ?? throw new ArgumentException($"service {service.FullName} has no method '{name}'", nameof(name)))
     {
-        ArgumentNullException.ThrowIfNull(service);
-        Descriptor = service.FindMethodByName(name)
-            ?? throw new ArgumentException($"service {service.FullName} has no method '{name}'", nameof(name));
-        MethodType kind = (Descriptor.IsClientStreaming, Descriptor.IsServerStreaming) switch
+    }
+
+    /// <summary>
+    /// For a short-lived client: to build a file's descriptor takes as long as the rest of its start.
+    /// </summary>
+    public GrpcMethod(
+        MethodType kind, string service, string name, MessageParser<TRequest> requests,
+        MessageParser<TResponse> responses)
+    {
+        Method = new Method<TRequest, TResponse>(kind, service, name, MarshallerOf(requests), MarshallerOf(responses));
+        Responses = responses;
+    }
+
+    private GrpcMethod(MethodDescriptor method)
+        : this(
+            KindOf(method), method.Service.FullName, method.Name,
+            ParserOf<TRequest>(method, method.InputType, "requests"),
+            ParserOf<TResponse>(method, method.OutputType, "responses"))
+    {
+    }
+
+    /// <summary>The method for gRPC's own classes.</summary>
+    public Method<TRequest, TResponse> Method { get; }
+
+    internal MessageParser<TResponse> Responses { get; }
+
+    private static MethodType KindOf(MethodDescriptor method) =>
+        (method.IsClientStreaming, method.IsServerStreaming) switch
         {
             (false, false) => MethodType.Unary,
             (false, true) => MethodType.ServerStreaming,
             (true, false) => MethodType.ClientStreaming,
             (true, true) => MethodType.DuplexStreaming,
         };
-        Method = new Method<TRequest, TResponse>(
-            kind,
-            service.FullName,
-            name,
-            MarshallerOf<TRequest>(Descriptor.InputType, "requests"),
-            MarshallerOf<TResponse>(Descriptor.OutputType, "responses"));
-    }
 
-    public MethodDescriptor Descriptor { get; }
+    private static MessageParser<T> ParserOf<T>(MethodDescriptor method, MessageDescriptor message, string what)
+        where T : class, IMessage<T> => message.Parser as MessageParser<T> ?? throw new ArgumentException(
+            $"{what} of method {method.FullName} are {message.FullName}, not {typeof(T).Name}");
 
-    /// <summary>The same for gRPC's own classes.</summary>
-    public Method<TRequest, TResponse> Method { get; }
-
-    private Marshaller<T> MarshallerOf<T>(MessageDescriptor message, string what)
-        where T : class, IMessage<T>
-    {
-        MessageParser<T> parser = message.Parser as MessageParser<T>
-            ?? throw new ArgumentException(
-                $"{what} of method {Descriptor.FullName} are {message.FullName}, not {typeof(T).Name}");
-        return new Marshaller<T>(Write, context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
-    }
+    private static Marshaller<T> MarshallerOf<T>(MessageParser<T> parser)
+        where T : class, IMessage<T> => new(Write, context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
 
     private static void Write<T>(T message, SerializationContext context)
         where T : class, IMessage<T>

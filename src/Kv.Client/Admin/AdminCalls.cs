@@ -119,7 +119,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
             searchLeft = (search < callTimeout ? search : callTimeout) - clock.GetElapsedTime(start) - RetryWait;
             if (!failure.IsNotTaken || searchLeft <= TimeSpan.Zero)
             {
-                throw OnceFailure(method.Descriptor.Name, failure);
+                throw OnceFailure(method.Method.Name, failure);
             }
 
             await Task.Delay(RetryWait, clock, cancellationToken).ConfigureAwait(false);
@@ -192,7 +192,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
             left = timeout - clock.GetElapsedTime(start);
             if (left <= RetryWait || !failures.TrueForAll(static failure => failure.IsPassing))
             {
-                throw Failure(method.Descriptor.Name, failures);
+                throw Failure(method.Method.Name, failures);
             }
 
             await Task.Delay(RetryWait, clock, cancellationToken).ConfigureAwait(false);
@@ -207,7 +207,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
     {
         var failures = new List<AdminFailure>();
         return await AskSeedsAsync(method, request, callTimeout, failures, cancellationToken).ConfigureAwait(false)
-            ?? throw Failure(method.Descriptor.Name, failures);
+            ?? throw Failure(method.Method.Name, failures);
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 // Owns one pipeline stream per store address. Invariants: a message is either written to the stream, after which only
 // an answer or the loss of the stream ends its doubt, or it is given back as not sent; both are told to the sink
 // exactly once. On a retired stream, the pump's timers end the doubt.
+using Grpc.Core;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Rpc;
@@ -14,7 +15,7 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
     private const int EagerSeedsMax = 5;
 
     internal static readonly GrpcMethod<PipelineRequest, PipelineResponse> Pipeline =
-        new(KvReflection.Descriptor.Services[0], "Pipeline");
+        new(MethodType.DuplexStreaming, "kv.v1.Kv", "Pipeline", PipelineRequest.Parser, PipelineResponse.Parser);
 
     // Only the pump uses these until it has stopped, and it keeps a bounded number of addresses.
     private readonly Dictionary<string, StoreConnection> _connections = new(StringComparer.Ordinal);

@@ -15,7 +15,7 @@ internal sealed class SeedProbe(KvClientOptions site) : ISeedProbe
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private static readonly GrpcMethod<RoutesRequest, RoutesResponse> Routes =
-        new(KvReflection.Descriptor.Services[0], "Routes");
+        new(Grpc.Core.MethodType.Unary, "kv.v1.Kv", "Routes", RoutesRequest.Parser, RoutesResponse.Parser);
 
     private readonly ConcurrentDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
     private readonly SeedMachines _machines = new([.. site.Seeds], site.Clock);

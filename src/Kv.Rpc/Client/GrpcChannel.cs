@@ -119,8 +119,8 @@ public sealed class GrpcChannel : IDisposable
             : null;
         if (stream is not null)
         {
-            var parser = (MessageParser<TResponse>)method.Descriptor.OutputType.Parser;
-            return new FramedCall<TRequest, TResponse>(stream, parser, Address.Authority, _options, cancellationToken);
+            return new FramedCall<TRequest, TResponse>(
+                stream, method.Responses, Address.Authority, _options, cancellationToken);
         }
 
         GrpcDuplexCall<TRequest, TResponse> call = OpenDuplex(method, cancellationToken);
