@@ -42,8 +42,8 @@ public readonly struct KvBytes : IEquatable<KvBytes>
         /// <summary>The caller's memory, which may change after a call.</summary>
         Bytes = 1,
 
-        /// <summary>Encoded here, so nobody changes the bytes.</summary>
-        Text = 2,
+        /// <summary>Encoded here or handed over, so nobody changes the bytes.</summary>
+        Frozen = 2,
     }
 
     /// <summary>Gets the bytes.</summary>
@@ -80,7 +80,7 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Encodes text as UTF-8.</summary>
     /// <exception cref="KvInvalidRequestException">The text is not valid UTF-16.</exception>
     public static implicit operator KvBytes(string? text) =>
-        text is null ? default : new(TextBytes.Of(text, nameof(text)), Source.Text);
+        text is null ? default : new(TextBytes.Of(text, nameof(text)), Source.Frozen);
 
     /// <summary>Returns the wrapped bytes.</summary>
     public static implicit operator ReadOnlyMemory<byte>(KvBytes bytes) => bytes.Memory;
@@ -124,9 +124,14 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <returns>The text.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
 
+    /// <summary>Saves a write its copy. The bytes must never change afterwards.</summary>
+    internal static KvBytes Frozen(ReadOnlyMemory<byte> memory) => new(memory, Source.Frozen);
+
     internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => IsNull ? throw new ArgumentNullException(name) : Memory;
 
     /// <summary>Bytes that stay as they are, for a message.</summary>
     internal ByteString Freeze(string? name) =>
-        _source == Source.Text ? UnsafeByteOperations.UnsafeWrap(Memory) : ByteString.CopyFrom(ThrowIfNull(name).Span);
+        _source == Source.Frozen
+            ? UnsafeByteOperations.UnsafeWrap(Memory)
+            : ByteString.CopyFrom(ThrowIfNull(name).Span);
 }

@@ -43,14 +43,9 @@ internal sealed class ClientData : IKvData
         var batch = new WriteBatch();
         foreach (KeyValueRow row in rows)
         {
-            if (row.Expires is not { } end)
-            {
-                batch.Put(row.Key, row.Value);
-            }
-            else
-            {
-                batch.Put(row.Key, row.Value, new PutOptions { TimeToLive = RemainingTtl.Capped(end - Now) });
-            }
+            PutOptions? options =
+                row.Expires is { } end ? new PutOptions { TimeToLive = RemainingTtl.Capped(end - Now) } : null;
+            batch.Put(KvBytes.Frozen(row.Key), KvBytes.Frozen(row.Value), options);
         }
 
         await _client.BatchAsync(batch, cancellationToken);

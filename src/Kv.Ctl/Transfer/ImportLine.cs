@@ -6,4 +6,15 @@ namespace Kv.Ctl.Transfer;
 internal readonly record struct ImportLine(long Line, KeyValueRow Row)
 {
     public int Bytes => Row.Key.Length + Row.Value.Length;
+
+    public static int BytesOf(ReadOnlySpan<ImportLine> lines)
+    {
+        int bytes = 0;
+        foreach (ref readonly ImportLine line in lines)
+        {
+            bytes += line.Bytes;
+        }
+
+        return bytes;
+    }
 }

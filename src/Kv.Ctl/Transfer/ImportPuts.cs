@@ -43,7 +43,7 @@ internal sealed class ImportPuts(
                 return 1;
             }
 
-            counters.AddRows(lines.Length, lines.Sum(static line => line.Bytes));
+            counters.AddRows(lines.Length, ImportLine.BytesOf(lines));
             return 0;
         }
         catch (KvException) when (lines.Length > 1)

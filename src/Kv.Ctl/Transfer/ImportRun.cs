@@ -132,11 +132,17 @@ internal sealed class ImportRun
 
     private ImportLine[] TakeBatch(ReadOnlySpan<int> lane, long bytesMax)
     {
+        foreach (int index in lane[..Math.Min(lane.Length, BatchRowsMax)])
+        {
+            _rows.PrefetchEntry(index);
+        }
+
         int countMax = _rows.FitsBatch(lane[0]) ? Math.Min(lane.Length, BatchRowsMax) : 1;
         int bytes = _rows.BytesAt(lane[0]);
         int count = 1;
         while (count < countMax && _rows.FitsBatch(lane[count]) && bytes + _rows.BytesAt(lane[count]) <= bytesMax)
         {
+            _rows.PrefetchBytes(lane[count]);
             bytes += _rows.BytesAt(lane[count]);
             count++;
         }

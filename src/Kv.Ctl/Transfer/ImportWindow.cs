@@ -42,7 +42,7 @@ internal sealed class ImportWindow : IAsyncDisposable
         Task[] earlier = [.. _open.Where(open => open.Overlaps(first, last)).Select(static open => open.Put)];
         var batch = new Batch(first, last, lines.Length, PutAfterAsync(earlier, lines));
         _open.Enqueue(batch);
-        return _writes.AddAsync(batch.Put, lines.Sum(static line => line.Bytes));
+        return _writes.AddAsync(batch.Put, ImportLine.BytesOf(lines));
     }
 
     /// <summary>

@@ -1,6 +1,8 @@
 // Owns the memory of an import's run, which the next run uses again. Keys and values lie outside the managed heap:
 // the garbage collector lets garbage grow with the live data, which would double the memory of an import.
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Transfer;
@@ -64,6 +66,14 @@ internal sealed unsafe class RunRows : IDisposable
     public bool FitsBatch(int index) =>
         At(index) is { ValueBytes: not Entry.None, Sequence: Entry.None } && !_conditions.ContainsKey(index);
 
+    /// <summary>
+    /// Sorted rows lie anywhere in memory, so the processor is asked for them before they are needed.
+    /// </summary>
+    public void PrefetchEntry(int index) => Prefetch((byte*)Unsafe.AsPointer(ref At(index)), sizeof(Entry));
+
+    /// <inheritdoc cref="PrefetchEntry"/>
+    public void PrefetchBytes(int index) => Prefetch(_start + At(index).Start, BytesAt(index));
+
     /// <summary>The line, with its key and value copied to the start of <paramref name="memory"/>.</summary>
     public ImportLine CopyLine(int index, Memory<byte> memory)
     {
@@ -85,6 +95,16 @@ internal sealed unsafe class RunRows : IDisposable
         NativeMemory.Free(_start);
         _start = null;
         _capacityBytes = 0;
+    }
+
+    private static void Prefetch(byte* start, int length)
+    {
+        const int LineBytes = 64;
+        const int BytesMax = 512;
+        for (int offset = 0; Sse.IsSupported && offset < Math.Min(length, BytesMax) + LineBytes; offset += LineBytes)
+        {
+            Sse.Prefetch1(start + offset);
+        }
     }
 
     private ref Entry At(int index) => ref CollectionsMarshal.AsSpan(_entries)[index];

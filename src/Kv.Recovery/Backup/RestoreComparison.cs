@@ -41,7 +41,7 @@ internal static class RestoreComparison
     {
         await foreach (RowPair pair in RowDiff.PairAsync(expected, found))
         {
-            if (!RestoreMark.IsOwn(pair.Key) && Judge(pair.Old, pair.New, now) is { } difference)
+            if (Judge(pair.Old, pair.New, now) is { } difference && !RestoreMark.IsOwn(pair.Key))
             {
                 return $"key {ByteText.Format(pair.Key.Span)} {difference}; has another client written to the "
                     + $"cluster? {Advise(pair.Old, pair.New)}";

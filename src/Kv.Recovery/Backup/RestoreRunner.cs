@@ -103,11 +103,11 @@ internal sealed class RestoreRunner(
 
     /// <summary>The rows as the cluster is to hold them.</summary>
     private IAsyncEnumerable<KvViewRow> RowsOfAsync(BackupRegion region, RestoreClaim claim) =>
-        backup.ReadRangeAsync(region.Range)
-            .Select(row => LeasedRows.AsDataUnlessLock(row, region.Time))
-            .Select(row => row.Sequence is { } next
-                ? row with { Sequence = Protocol.SequenceGap.Add(next, claim.SequenceAdvance) }
-                : row);
+        backup.ReadRangeAsync(region.Range).Select(stored => LeasedRows.AsDataUnlessLock(stored, region.Time) switch
+        {
+            { Sequence: { } next } row => row with { Sequence = Protocol.SequenceGap.Add(next, claim.SequenceAdvance) },
+            var row => row,
+        });
 
     /// <summary>
     /// Writes in key order, and only as many regions at a time as the stores can take side by side. A store that gets
@@ -149,21 +149,19 @@ internal sealed class RestoreRunner(
         await foreach (IReadOnlyList<KvViewRow> block in InBlocksAsync(RowsOfAsync(region, claim)))
         {
             await claim.ConfirmAsync(cancellationToken);
-            await writes.AddAsync(WriteAsync(block, cancellationToken), block.Sum(RowCodec.BytesOf));
+            int bytes = block.Sum(RowCodec.BytesOf);
+            await writes.AddAsync(CountAsync(_rows.WriteAsync(block, cancellationToken), block.Count, bytes), bytes);
         }
 
         await writes.DrainAsync();
         await claim.SetWrittenAsync(number, isWritten: true, cancellationToken);
     }
 
-    private async Task WriteAsync(IReadOnlyList<KvViewRow> block, CancellationToken cancellationToken)
+    private async Task CountAsync(Task write, int rowCount, int bytes)
     {
-        await _rows.WriteAsync(block, cancellationToken);
-        foreach (KvViewRow row in block)
-        {
-            counters.AddRow(RowCodec.BytesOf(row));
-            counters.Advance(RowCodec.BytesOf(row));
-        }
+        await write;
+        counters.AddRows(rowCount, bytes);
+        counters.Advance(bytes);
     }
 
     private async Task CompareAsync(int number, RestoreClaim claim, CancellationToken cancellationToken)

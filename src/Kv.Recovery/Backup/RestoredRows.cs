@@ -20,9 +20,10 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
     /// <summary>Values that were left out because their time was over.</summary>
     public long EndedCount => Interlocked.Read(ref _endedCount);
 
-    /// <param name="block">The rows of one block; most of them make one entry of the log.</param>
+    /// <summary>It keeps only the rows' bytes meanwhile, since the garbage collector would move every row.</summary>
+    /// <param name="block">Most of its rows make one entry of the log. Their bytes must never change.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    public async Task WriteAsync(IReadOnlyList<KvViewRow> block, CancellationToken cancellationToken)
+    public Task WriteAsync(IReadOnlyList<KvViewRow> block, CancellationToken cancellationToken)
     {
         var batch = new WriteBatch();
         var singles = new List<Func<Task>>();
@@ -32,10 +33,15 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
             AddValue(row, now, batch, singles, cancellationToken);
             if (row.Sequence is { } next)
             {
-                singles.Add(async () => await client.ResetSequenceAsync(row.Key, next, cancellationToken));
+                AddSequence(row.Key, next, singles, cancellationToken);
             }
         }
 
+        return SendAsync(batch, singles, cancellationToken);
+    }
+
+    private async Task SendAsync(WriteBatch batch, List<Func<Task>> singles, CancellationToken cancellationToken)
+    {
         if (batch.Count > 0)
         {
             await RepeatAsync(async () => await client.BatchAsync(batch, cancellationToken), cancellationToken);
@@ -51,16 +57,15 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
         KvViewRow row, DateTimeOffset now, WriteBatch batch, List<Func<Task>> singles,
         CancellationToken cancellationToken)
     {
-        if (row.Value is not { } value)
+        if (row.Value is not { } bytes)
         {
             return;
         }
 
-        ReadOnlyMemory<byte> key = row.Key;
+        (KvBytes key, KvBytes value) = (KvBytes.Frozen(row.Key), KvBytes.Frozen(bytes));
         if (row.Lease is { } lease)
         {
-            var options = new PutOptions { TimeToLive = lease, IsLease = true };
-            singles.Add(async () => await client.PutIfAbsentAsync(key, value, options, cancellationToken));
+            AddLock(key, value, lease, singles, cancellationToken);
         }
         else if (row.Expires is not { } end)
         {
@@ -74,6 +79,17 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
         {
             Interlocked.Increment(ref _endedCount);
         }
+    }
+
+    // These are methods of their own, so that only their rows allocate a closure.
+    private void AddSequence(KvBytes key, long next, List<Func<Task>> singles, CancellationToken cancellationToken) =>
+        singles.Add(async () => await client.ResetSequenceAsync(key, next, cancellationToken));
+
+    private void AddLock(
+        KvBytes key, KvBytes value, TimeSpan lease, List<Func<Task>> singles, CancellationToken cancellationToken)
+    {
+        var options = new PutOptions { TimeToLive = lease, IsLease = true };
+        singles.Add(async () => await client.PutIfAbsentAsync(key, value, options, cancellationToken));
     }
 
     private static async Task RepeatAsync(Func<Task> write, CancellationToken cancellationToken)

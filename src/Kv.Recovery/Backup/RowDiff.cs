@@ -30,31 +30,20 @@ internal static class RowDiff
         && one.Sequence == other.Sequence;
 
     /// <summary>Every key of either stream, in order.</summary>
-    public static async IAsyncEnumerable<RowPair> PairAsync(
-        IAsyncEnumerable<KvViewRow> oldRows, IAsyncEnumerable<KvViewRow> newRows)
-    {
-        await foreach ((KvViewRow? old, KvViewRow? now) in MergeAsync(oldRows, newRows))
-        {
-            yield return new RowPair(old ?? new KvViewRow { Key = now!.Key }, now ?? new KvViewRow { Key = old!.Key });
-        }
-    }
+    public static IAsyncEnumerable<RowPair> PairAsync(
+        IAsyncEnumerable<KvViewRow> oldRows, IAsyncEnumerable<KvViewRow> newRows) =>
+        MergeAsync(oldRows, newRows, static (old, now) =>
+            new RowPair(old ?? new KvViewRow { Key = now!.Key }, now ?? new KvViewRow { Key = old!.Key }));
 
     /// <summary>The rows of a base as a differential leaves them: each of its rows replaces the base's whole.</summary>
-    public static async IAsyncEnumerable<KvViewRow> OverlayAsync(
-        IAsyncEnumerable<KvViewRow> baseRows, IAsyncEnumerable<KvViewRow> changes)
-    {
-        await foreach ((KvViewRow? old, KvViewRow? changed) in MergeAsync(baseRows, changes))
-        {
-            KvViewRow row = changed ?? old!;
-            if (!IsEmpty(row))
-            {
-                yield return row;
-            }
-        }
-    }
+    public static IAsyncEnumerable<KvViewRow> OverlayAsync(
+        IAsyncEnumerable<KvViewRow> baseRows, IAsyncEnumerable<KvViewRow> changes) =>
+        MergeAsync(baseRows, changes, static (old, changed) => changed ?? old!).Where(static row => !IsEmpty(row));
 
-    private static async IAsyncEnumerable<(KvViewRow? Left, KvViewRow? Right)> MergeAsync(
-        IAsyncEnumerable<KvViewRow> leftRows, IAsyncEnumerable<KvViewRow> rightRows)
+    /// <summary>Joins the rows of each key. That of a side without the key is null.</summary>
+    private static async IAsyncEnumerable<T> MergeAsync<T>(
+        IAsyncEnumerable<KvViewRow> leftRows, IAsyncEnumerable<KvViewRow> rightRows,
+        Func<KvViewRow?, KvViewRow?, T> join)
     {
         await using IAsyncEnumerator<KvViewRow> left = leftRows.GetAsyncEnumerator();
         await using IAsyncEnumerator<KvViewRow> right = rightRows.GetAsyncEnumerator();
@@ -68,7 +57,7 @@ internal static class RowDiff
                 order = KeyOrder.Instance.Compare(left.Current.Key, right.Current.Key);
             }
 
-            yield return (order <= 0 ? left.Current : null, order >= 0 ? right.Current : null);
+            yield return join(order <= 0 ? left.Current : null, order >= 0 ? right.Current : null);
             if (order <= 0)
             {
                 hasLeft = await left.MoveNextAsync();

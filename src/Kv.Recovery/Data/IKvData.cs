@@ -20,7 +20,10 @@ internal interface IKvData : IAsyncDisposable
 
     ValueTask PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken);
 
-    /// <summary>Puts rows in their order, with TTLs. After a failure, any of them may have been put.</summary>
+    /// <summary>
+    /// Puts rows in their order, with TTLs. Their bytes must never change afterwards. After a failure, any of them may
+    /// have been put.
+    /// </summary>
     ValueTask PutManyAsync(IEnumerable<KeyValueRow> rows, CancellationToken cancellationToken);
 
     /// <summary>Sets a key to a value that ends after this time.</summary>

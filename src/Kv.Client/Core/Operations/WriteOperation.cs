@@ -331,6 +331,11 @@ internal sealed class WriteOperation : RegionOperation
     /// <summary>A stable order: of several mutations of one key the last one added must stay last.</summary>
     private static Mutation[] ByKeys(Mutation[] added)
     {
+        if (AreInOrder(added))
+        {
+            return added;
+        }
+
         int[] places = [.. Enumerable.Range(0, added.Length)];
         Array.Sort(places, (a, b) =>
         {
@@ -338,6 +343,19 @@ internal sealed class WriteOperation : RegionOperation
             return order != 0 ? order : a.CompareTo(b);
         });
         return Array.ConvertAll(places, place => added[place]);
+    }
+
+    private static bool AreInOrder(Mutation[] mutations)
+    {
+        for (int i = 1; i < mutations.Length; i++)
+        {
+            if (mutations[i - 1].Key.Span.SequenceCompareTo(mutations[i].Key.Span) > 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>The parts that the old site has applied are copied to this one, so only the others are sent.</summary>
