@@ -249,5 +249,9 @@ class EveryCall(unittest.IsolatedAsyncioTestCase):
             with self.subTest(arguments), self.assertRaises(TypeError):
                 next(self.judge.scan(**arguments))
 
+    def test_a_multi_put_takes_no_text_for_a_pair(self):
+        with self.assertRaisesRegex(TypeError, "pairs of key and value"):
+            self.judge.multi_put(["ab", "cd"])
+
     def test_a_scan_with_a_negative_limit_is_empty(self):
         self.assertEqual([], list(self.judge.scan(self.prefix, limit=-1)))

@@ -49,11 +49,15 @@ internal static class RoutedWrites
         }
 
         // Before any part is sent, since each leader would reject only its own.
-        foreach (Mutation one in mutations)
+        foreach ((int index, Mutation one) in mutations.Index())
         {
-            GatewayException.ThrowIf(one.Kind is MutationKind.Put or MutationKind.PutExpiring or MutationKind.Delete
-                ? MutationChecks.Check(one, call.Port.Admission.Limits)
-                : throw GatewayException.Invalid($"a write that is not atomic takes puts and deletes, not {one.Kind}"));
+            string? fault = one.Kind is MutationKind.Put or MutationKind.PutExpiring or MutationKind.Delete
+                ? MutationChecks.Check(one, call.Port.Admission.Limits)?.Message
+                : $"a write that is not atomic takes puts and deletes, not {one.Kind}";
+            if (fault is not null)
+            {
+                throw GatewayException.Invalid($"at index {index}: {fault}");
+            }
         }
 
         try

@@ -2,6 +2,7 @@ package com.example.kvstore;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * The rows of one scan. After its first page, a long scan is a stream, which the store sends ahead
@@ -10,6 +11,9 @@ import java.util.List;
 final class ScanReader extends Parts<Entry> {
   /** An iterator is never closed, so a stream ends when its caller takes no page for so long. */
   private static final long IDLE_MS = 2000;
+
+  /** Until then it keeps its pages in memory. So further scans of a client read page by page. */
+  static final int STREAMS_MAX = 4;
 
   private final Session session;
   private final Scan scan;
@@ -20,6 +24,9 @@ final class ScanReader extends Parts<Entry> {
   private volatile Call streaming;
 
   private volatile long takenAt;
+
+  /** The stream that has one of the client's places; null = none has. */
+  private final AtomicReference<Call> counted = new AtomicReference<>();
 
   ScanReader(Session session, Scan scan) {
     this.session = session;
@@ -39,17 +46,28 @@ final class ScanReader extends Parts<Entry> {
     takenAt = Loop.now();
     token = page.token().orElse(null);
     left = token == null ? 0 : left - page.rows().size();
+    if (left == 0) {
+      leave(streaming);
+    }
     return page.rows();
   }
 
   /** After a failure of the stream, the request meets that failure if it lasts. */
   private Page request(boolean isQuick) {
+    leave(streaming);
     streaming = null;
-    if (!isQuick || left <= Scan.PAGE_ROWS || scan.view != null) {
+    if (!isQuick || left <= Scan.PAGE_ROWS || scan.view != null || !session.streams.tryAcquire()) {
       return KvClient.read(scan.read(session, token, left, false));
     }
     Call opening = scan.newCall(Call.SCAN_STREAM, token, left, false);
-    JsonNode first = session.run(opening);
+    counted.set(opening);
+    JsonNode first;
+    try {
+      first = session.run(opening);
+    } catch (RuntimeException error) {
+      leave(opening);
+      throw error;
+    }
     takenAt = Loop.now();
     streaming = opening;
     session.loop.after(IDLE_MS, () -> closeIfIdle(opening));
@@ -62,6 +80,14 @@ final class ScanReader extends Parts<Entry> {
       session.loop.after(IDLE_MS, () -> closeIfIdle(opened));
     } else {
       opened.stream.close();
+      leave(opened);
+    }
+  }
+
+  /** Lets another scan have the place of this stream. */
+  private void leave(Call opened) {
+    if (opened != null && counted.compareAndSet(opened, null)) {
+      session.streams.release();
     }
   }
 }

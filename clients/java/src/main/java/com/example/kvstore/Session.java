@@ -6,6 +6,7 @@ import java.net.URI;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
@@ -29,6 +30,9 @@ final class Session {
 
   /** A line for each key that a transaction commits. Any thread uses it, under its monitor. */
   final Map<Bytes, KeyTurn.Line> updates = new HashMap<>();
+
+  /** The places for streams of scans. Any thread uses it. */
+  final Semaphore streams = new Semaphore(ScanReader.STREAMS_MAX);
 
   final long timeoutMs;
   volatile boolean isClosed;

@@ -42,6 +42,22 @@ final class KvClientTest {
   }
 
   @Test
+  void scansThatAreLeftEarlyKeepFewStreams() {
+    Bytes value = Bytes.of(new byte[1 << 20]);
+    IntStream.range(10, 40).forEach(row -> kv.put(Bytes.of(name + row), value));
+    long threadCount = Thread.activeCount();
+
+    for (int scan = 0; scan < 40; scan++) {
+      Stream<Entry> rows = StreamSupport.stream(kv.scan(Scan.prefix(name)).spliterator(), false);
+      assertEquals(4, rows.limit(4).count());
+    }
+
+    // A thread waits for each open response.
+    assertTrue(Thread.activeCount() <= threadCount + 3 * ScanReader.STREAMS_MAX);
+    kv.deleteRange(Range.prefix(name));
+  }
+
+  @Test
   void naturalMistakesAreRejectedAndWriteNothing() {
     var kept = new AtomicReference<Transaction>();
     kv.run(kept::set);
