@@ -19,8 +19,10 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
     /// <summary>For filters such as <c>tee</c>, which end by themselves just after the command.</summary>
     private const int LingerMs = 500;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+    private const int LookMsMax = 20;
 
+    // A short command ends soon, and the witness just after it. So the time between looks grows from both events.
+    private int _lookMs = 1;
     private int _command;
     private int? _status;
     private int _group;
@@ -71,7 +73,8 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
                     ProcessTree.SignalAll(UnixSignal.Terminate);
                 }
 
-                ReadMessages(Look, once: false);
+                ReadMessages(TimeSpan.FromMilliseconds(_lookMs), once: false);
+                _lookMs = Math.Min(2 * _lookMs, LookMsMax);
             }
 
             isExpired |= _status is null;
@@ -114,6 +117,7 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
             {
                 _status = status;
                 _lingerUntil = GuardLink.NowMs + LingerMs;
+                _lookMs = 1;
                 EndWitness();
             }
         }
