@@ -246,7 +246,21 @@ public interface IEngineIterator : IDisposable
     void Next();
 
     void Prev();
+
+    /// <summary>
+    /// Moves forward until it stands on a row that is not accepted, or on none. It costs less than a move for each row.
+    /// The test must not call the engine, and what it has seen means nothing if this throws.
+    /// </summary>
+    void NextWhile(RowTest accepts)
+    {
+        while (Valid && accepts(Key, Value))
+        {
+            Next();
+        }
+    }
 }
+
+public delegate bool RowTest(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
 /// <summary>Writes to be applied together, in order. Bytes are copied in at once.</summary>
 public interface IEngineBatch : IDisposable

@@ -57,6 +57,13 @@ internal sealed class StampedIterator(TableDrops.DropStamp stamp, IEngineIterato
         Check();
     }
 
+    public void NextWhile(RowTest accepts)
+    {
+        Check();
+        rows.NextWhile(accepts);
+        Check();
+    }
+
     public void Dispose() => rows.Dispose();
 
     private void Check()

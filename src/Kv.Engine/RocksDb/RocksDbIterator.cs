@@ -98,6 +98,14 @@ internal sealed unsafe class RocksDbIterator : IRawIterator
         Settle();
     }
 
+    public void NextWhile(RowTest accepts)
+    {
+        while (_valid && accepts(Key, Value))
+        {
+            Next();
+        }
+    }
+
     public long StartCounting()
     {
         _counters = SkippedTombstones.StartCounting();

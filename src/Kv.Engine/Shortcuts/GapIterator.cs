@@ -114,6 +114,27 @@ internal sealed class GapIterator : IEngineIterator
         }
     }
 
+    /// <summary>Only single moves find gaps, so it makes those until it seems to have no tombstones.</summary>
+    public void NextWhile(RowTest accepts)
+    {
+        for (; _isCounting && (_moveCount < CountedMovesMin || SkippedCount > 0); Next())
+        {
+            if (!Valid || !accepts(Key, Value))
+            {
+                return;
+            }
+        }
+
+        long before = _isCounting ? _rows.StartCounting() : 0;
+        do
+        {
+            _rows.NextWhile(accepts);
+        }
+        while (!Valid && EnterLaterWindows() > 0);
+
+        SkippedCount += _isCounting ? _rows.SkippedSince(before) : 0;
+    }
+
     public void Dispose()
     {
         _rows.Dispose();
@@ -170,6 +191,12 @@ internal sealed class GapIterator : IEngineIterator
             _rows.Seek(From);
         }
 
+        return EnterLaterWindows();
+    }
+
+    /// <summary>Until it stands on a row. Returns how many it has entered.</summary>
+    private int EnterLaterWindows()
+    {
         int first = _window;
         while (!Valid && _window < _gaps.Count && End.SequenceCompareTo(_gaps[_window].End) > 0)
         {

@@ -58,7 +58,14 @@ internal sealed class PageWalk(ReadRequest read, IEngineIterator rows, ViewTime?
     {
         packer.Clear();
         (bool reverse, bool hasLevels) = (_scan.Reverse, !_scan.Delimiter.IsEmpty);
-        for (ScanOrder.MoveToStart(rows, reverse); rows.Valid;)
+        ScanOrder.MoveToStart(rows, reverse);
+        if (_scan.CountsRows && !reverse && !hasLevels)
+        {
+            rows.NextWhile(TryCountWithoutTtl);
+            _next = IsFull && rows.Valid ? ByteString.CopyFrom(KeySpace.ToUser(rows.Key)) : null;
+        }
+
+        while (rows.Valid)
         {
             if (_next is not null)
             {
@@ -127,6 +134,18 @@ internal sealed class PageWalk(ReadRequest read, IEngineIterator rows, ViewTime?
         }
 
         return _page;
+    }
+
+    private bool TryCountWithoutTtl(ReadOnlySpan<byte> internalKey, ReadOnlySpan<byte> stored)
+    {
+        int valueBytes = StoredValue.Read(stored, out _, out ulong expiry).Length;
+        if (expiry != 0 || IsFull)
+        {
+            return false;
+        }
+
+        _readBytes += valueBytes;
+        return TryAdd(KeySpace.ToUser(internalKey), value: default, revision: 0, ttlMs: 0);
     }
 
     /// <summary>False = the read has failed.</summary>

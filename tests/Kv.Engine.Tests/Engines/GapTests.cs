@@ -239,6 +239,8 @@ public sealed class GapTests : IDisposable
         Assert.Equal(all, _engine.Walk(Key(start), Key(end)).Select(static row => row[..6]));
         Assert.Equal(all, _engine.WalkBack(Key(start), Key(end)).Select(static row => row[..6]).Reverse());
 
+        CompareRun(all, Key(start), Key(end), acceptedCount: random.Next(all.Length + 2));
+
         using IEngineIterator rows = _engine.Open(Key(start), Key(end));
         for (int move = 0, place = 0; move < 40; move++)
         {
@@ -265,6 +267,22 @@ public sealed class GapTests : IDisposable
 
             Assert.Equal(all.ElementAtOrDefault(place), rows.Valid ? Bytes.Text(rows.Key) : null);
         }
+    }
+
+    private void CompareRun(string[] all, string start, string end, int acceptedCount)
+    {
+        List<string> seen = [];
+        using IEngineIterator rows = _engine.Open(start, end);
+        rows.SeekToFirst();
+
+        rows.NextWhile((key, _) =>
+        {
+            seen.Add(Bytes.Text(key));
+            return seen.Count <= acceptedCount;
+        });
+
+        Assert.Equal(all.Take(acceptedCount + 1), seen);
+        Assert.Equal(all.ElementAtOrDefault(acceptedCount), rows.Valid ? Bytes.Text(rows.Key) : null);
     }
 
     private void Put(IEnumerable<int> keys, int valueBytes = 0) =>
