@@ -21,7 +21,7 @@ PUT_INTERVAL_SECONDS = 0.01
 LOOK_SECONDS = 0.1
 
 # The keys expire after the time in which so many are written per second, so that all are written by then.
-SLOWEST_FILL_RATE = 50_000
+SLOWEST_FILL_RATE = 20_000
 
 
 def call(address: str, method: str, path: str, body: str = "") -> str:
@@ -29,7 +29,8 @@ def call(address: str, method: str, path: str, body: str = "") -> str:
         connection.request(method, path, body or None)
         response = connection.getresponse()
         text = response.read().decode()
-    if response.status >= 300:
+    # etcd applies nothing else while it removes a lease's keys, and its calls time out meanwhile.
+    if response.status >= 300 and "etcdserver: request timed out" not in text:
         raise BenchError(f"{path}: {text}")
     return text
 
@@ -54,6 +55,9 @@ def remove(cluster: Cluster, count: int) -> None:
     """etcd removes the keys of a lease that has expired just as those of one that is revoked."""
     if cluster.target == "etcd":
         call(cluster.http[0], "POST", "/v3/lease/revoke", '{"ID":1}')
+        # A linearizable read waits for the removal.
+        while "header" not in call(cluster.http[0], "POST", "/v3/kv/range", '{"key":"AA=="}'):
+            time.sleep(LOOK_SECONDS)
         return
     for address in cluster.http:
         while removed_count(address) < count:
