@@ -1,6 +1,6 @@
 // Owns an iterator of either engine that ends with the next drop of a table.
 // Invariant: a move returns only if no drop has begun by its end (Drop law). The check before a move keeps it away from
-// the dropped table.
+// the dropped table. A run of NextWhile counts as one move.
 namespace Kv.Engine.Drops;
 
 internal sealed class StampedIterator(TableDrops.DropStamp stamp, IEngineIterator rows) : IEngineIterator

@@ -272,7 +272,7 @@ class Client:
     ) -> None:
         """Sets up to 10,000 keys. It is faster than `batch`, but not atomic: after InDoubtError, any may be set."""
         pairs = list(rows.items() if isinstance(rows, Mapping) else rows)
-        if not all(isinstance(pair, tuple | list) for pair in pairs):
+        if any(isinstance(pair, str | bytes | bytearray | memoryview) for pair in pairs):
             raise TypeError("give a mapping, or pairs of key and value")
         keys = list_of(b"key", [to_bytes(key) for key, _ in pairs])
         values = list_of(b"value", [to_bytes(value) for _, value in pairs])
