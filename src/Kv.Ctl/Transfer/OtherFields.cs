@@ -59,8 +59,8 @@ internal sealed partial class OtherFields(RowFields fields)
     /// <summary>Both stores write the value in base64, and etcd also the key. Consul's export has flags.</summary>
     private StringWithEncoding StringOf(string field, string text, string? encoding) =>
         new(Recovery.Text.ByteText.ToBytes(text), encoding)
-    {
-        IsBase64InDump = encoding is null && (IsOfKnownStore || _hasFlags)
+        {
+            IsBase64InDump = encoding is null && (IsOfKnownStore || _hasFlags)
             && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field))),
-    };
+        };
 }
