@@ -26,7 +26,7 @@ public sealed class MultiWriteTests(LibraryStore store) : IClassFixture<LibraryS
 
     [Theory]
     [InlineData("{'keys':['a2','z2'],'values':['1']}", null, "2 keys and 1 values")]
-    [InlineData("{'keys':['a2',''],'values':['1','2']}", null, "at index 1: key")]
+    [InlineData("{'keys':['a2',''],'values':['1','2']}", null, "at index 1: the key is empty")]
     [InlineData("{'keys':['a2','kvctl/restore'],'values':['1','2']}", null, "kvctl")]
     [InlineData("{'keys':['a2','z2'],'values':['1',null]}", null, "value must be a string")]
     [InlineData("{'keys':['a2','z2'],'values':['1','2'],'ttl_ms':9000000000000}", null, "100 years")]

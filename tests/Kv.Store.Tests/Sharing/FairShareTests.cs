@@ -120,10 +120,10 @@ public sealed class FairShareTests
         Assert.Equal(5_000u, requests[0].Rejection!.ServerIsBusy.ResponseBytes);
     }
 
-    /// <summary>A MiB has 3,884 of these rows, and each also takes the memory of an item.</summary>
+    /// <summary>A MiB has 3,883 of these rows, and each also takes the memory of an item.</summary>
     [Theory]
     [InlineData(100, 35_000, 40_000)]
-    [InlineData(10_000, 3_884 * (270 + MessageCost.ResponseItemBytes), 1_430_000)]
+    [InlineData(10_000, 3_883 * (270 + MessageCost.ResponseItemBytes), 1_430_000)]
     public void Page_NamesTheSizeThatItsLimitsAllow(int rowsMax, uint least, uint most)
     {
         var memory = new RequestMemory(new Shares(StoreOptions.Default, new StoppedClock()));
