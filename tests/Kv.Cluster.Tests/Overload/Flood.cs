@@ -242,7 +242,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
             // A watch of routes ends with an error when placement moves, however many pages it has sent.
             End(RequestNames.Of(error), error.Message);
         }
-        else if (responses != load.RequestCount)
+        else if (load.IsScanStream ? responses == 0 : responses != load.RequestCount)
         {
             _faults.Enqueue($"{responses} responses to {load.RequestCount} requests");
         }

@@ -70,6 +70,9 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     /// <summary>In the message of a pipeline or a Multiplex.</summary>
     public int RequestCount { get; init; } = 1;
 
+    /// <summary>Whether its one request gets a response for each page.</summary>
+    public bool IsScanStream => Call == "kv.v1.Gateway/ScanStream";
+
     public Request.CommandOneofCase Command { get; init; }
 
     public MutationKind? Kind { get; init; }
