@@ -98,6 +98,7 @@ internal sealed unsafe class RocksDbIterator : IRawIterator
         Settle();
     }
 
+    /// <summary>Replaces the interface's default, which would make several interface calls for each row.</summary>
     public void NextWhile(RowTest accepts)
     {
         while (_valid && accepts(Key, Value))

@@ -12,7 +12,7 @@ namespace Kv.Store.Apply;
 
 internal sealed partial class GuardedWrite
 {
-    /// <summary>The sweeper collects the keys of a removal in their order.</summary>
+    /// <summary>The sweeper collects keys slice by slice, so a removal has runs of keys in order.</summary>
     private void BeginIfRemoval(CommandReader command)
     {
         CommandReader whole = command;

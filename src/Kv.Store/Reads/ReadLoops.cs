@@ -1,7 +1,8 @@
 // Owns which read loop a read goes to. Scans and confirmed reads take turns on the first loops, of which a machine with
 // few cores has one: there the answers go out together, and in turn a scan costs a third more CPU time. Multi-gets and
 // gets that need the disk take turns on all loops but the first, so that one that waits long does not hold up all.
-// Counts go with those, so that no scan waits for one. Beyond memory, scans wait for the disk too, and do the same.
+// Counts go with those, which leaves the first loop free for scans.
+// Beyond memory, scans wait for the disk too, and also go with those.
 // A read passes over the loops that another region keeps busy with slow reads.
 using Kv.Base;
 using Kv.Engine;
