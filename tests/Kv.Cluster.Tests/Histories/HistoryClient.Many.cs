@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Testing.History;
 
@@ -22,10 +23,11 @@ internal sealed partial class HistoryClient
             Mode = AnyMode,
             PageRowsMax = _random.Next(PageRowsMax + 1),
         };
-        string name = options.KeysOnly ? "scan keys" : "scan";
+        bool isByPages = _random.Chance(0.5);
+        string name = (options.KeysOnly ? "scan keys" : "scan") + (isByPages ? " by pages" : "");
         try
         {
-            await ReadRowsAsync(first, first + count, options, cancel);
+            await ReadRowsAsync(first, first + count, options, isByPages, cancel);
             _history.Count(name, CallEnd.Answered);
         }
         catch (Exception cause) when (IsExpected(cause))
@@ -36,25 +38,24 @@ internal sealed partial class HistoryClient
     }
 
     /// <summary>
-    /// Each page is a read of its own, and where pages begin is not told. A step of the scan that had to wait has asked
-    /// for a page, so a row was read between the newest such step's begin and its own arrival. A key that was left out
-    /// belongs to the page of the row before it, of the one behind it, or to one in between.
+    /// A scan reads ahead, so each row was read between the scan's begin and its own arrival. A page that the caller
+    /// asks for is read after that call. A key that was left out belongs to the call of the row before it, or to a
+    /// later one.
     /// </summary>
-    private async Task ReadRowsAsync(int first, int end, ScanOptions options, CancellationToken cancel)
+    private async Task ReadRowsAsync(int first, int end, ScanOptions options, bool isByPages, CancellationToken cancel)
     {
         int step = options.Reverse ? -1 : 1;
         int next = options.Reverse ? end - 1 : first;
         int behind = options.Reverse ? first - 1 : end;
-        long page = _history.Now;
-        long pageOfRowBefore = page;
-        await using IAsyncEnumerator<KeyValueEntry> rows =
-            _client.ScanAsync(options, cancel).GetAsyncEnumerator(CancellationToken.None);
+        long called = _history.Now;
+        long callOfRowBefore = called;
+        IAsyncEnumerable<KeyValueEntry> scan = isByPages
+            ? ScanByPagesAsync(options, onCall: () => called = _history.Now, cancel)
+            : _client.ScanAsync(options, cancel);
+        await using IAsyncEnumerator<KeyValueEntry> rows = scan.GetAsyncEnumerator(CancellationToken.None);
         while (true)
         {
-            long began = _history.Now;
-            ValueTask<bool> move = rows.MoveNextAsync();
-            page = move.IsCompleted ? page : began;
-            bool found = await move;
+            bool found = await rows.MoveNextAsync();
             long arrived = _history.Now;
             int key = found ? HistoryKeys.Find(rows.Current.Key) : behind;
             if (found && (key - next) * step < 0)
@@ -66,7 +67,7 @@ internal sealed partial class HistoryClient
             for (; next != key; next += step)
             {
                 _history.Saw(
-                    _number, next, OperationKind.Get, pageOfRowBefore, arrived, new Observation(Found: false));
+                    _number, next, OperationKind.Get, callOfRowBefore, arrived, new Observation(Found: false));
             }
 
             if (!found)
@@ -77,10 +78,29 @@ internal sealed partial class HistoryClient
             Observation seen = options.KeysOnly
                 ? new Observation(Found: true, Value: null, (long)rows.Current.Revision)
                 : Seen(key, rows.Current.Value, rows.Current.Revision);
-            _history.Saw(_number, key, OperationKind.Get, page, arrived, seen);
-            pageOfRowBefore = page;
+            _history.Saw(_number, key, OperationKind.Get, called, arrived, seen);
+            callOfRowBefore = called;
             next += step;
         }
+    }
+
+    private async IAsyncEnumerable<KeyValueEntry> ScanByPagesAsync(
+        ScanOptions options, Action onCall, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        string? token = null;
+        do
+        {
+            onCall();
+            KvPage page = await _client.ScanPageAsync(
+                options with { Limit = 1 + _random.Next(PageRowsMax) }, token, cancel);
+            foreach (KeyValueEntry row in page.Rows)
+            {
+                yield return row;
+            }
+
+            token = page.ContinuationToken;
+        }
+        while (token is not null);
     }
 
     private async Task BatchAsync(CancellationToken cancel)

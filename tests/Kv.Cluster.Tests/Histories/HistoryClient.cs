@@ -68,7 +68,7 @@ internal sealed partial class HistoryClient : IAsyncDisposable
             _history.Returned(sequence, new OperationResult { Start = start });
         }
 
-        await ReadRowsAsync(0, HistoryKeys.Count, new ScanOptions(), CancellationToken.None);
+        await ReadRowsAsync(0, HistoryKeys.Count, new ScanOptions(), isByPages: false, CancellationToken.None);
     }
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
