@@ -114,7 +114,10 @@ internal sealed class GapIterator : IEngineIterator
         }
     }
 
-    /// <summary>Only single moves find gaps, so it makes those until it seems to have no tombstones.</summary>
+    /// <summary>
+    /// Only single moves can find gaps. So it moves row by row at first, and goes on that way if it meets a tombstone.
+    /// Otherwise it passes the remaining rows in one call.
+    /// </summary>
     public void NextWhile(RowTest accepts)
     {
         for (; _isCounting && (_moveCount < CountedMovesMin || SkippedCount > 0); Next())

@@ -20,7 +20,10 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
     /// <summary>Values that were left out because their time was over.</summary>
     public long EndedCount => Interlocked.Read(ref _endedCount);
 
-    /// <summary>It keeps only the rows' bytes meanwhile, since the garbage collector would move every row.</summary>
+    /// <summary>
+    /// Not async, so that the rows' objects can be collected while the write is in progress. Otherwise the garbage
+    /// collector would copy each of them.
+    /// </summary>
     /// <param name="block">Most of its rows make one entry of the log. Their bytes must never change.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     public Task WriteAsync(IReadOnlyList<KvViewRow> block, CancellationToken cancellationToken)

@@ -104,8 +104,8 @@ internal sealed class ReadAhead(TimeProvider clock)
     }
 
     /// <summary>
-    /// Cuts the range into parts of about a page. A rest that is not planned has 0 bytes. So has that after a plan
-    /// that fails: its first page meets the failure, if it lasts.
+    /// Cuts the range into parts of about a page. If the store is near, or a plan fails, the rest of the range is one
+    /// part of 0 bytes, which is read page by page. So a plan's failure is never reported, but a page's is.
     /// </summary>
     private async IAsyncEnumerable<(PageRequest Range, long Bytes)> PlanAsync<TRows>(
         PageRequest range, Func<PageRequest, ValueTask<Page<TRows>>> read)

@@ -12,7 +12,7 @@ final class ScanReader extends Parts<Entry> {
   /** An iterator is never closed, so a stream ends when its caller takes no page for so long. */
   private static final long IDLE_MS = 2000;
 
-  /** Until then it keeps its pages in memory. So further scans of a client read page by page. */
+  /** Of one client, since an open stream keeps pages in memory. Further scans read page by page. */
   static final int STREAMS_MAX = 4;
 
   private final Session session;
