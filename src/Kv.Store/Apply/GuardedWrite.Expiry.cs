@@ -62,12 +62,11 @@ internal sealed partial class GuardedWrite
 
                 break;
             case EntryCodec.Sweep:
-                Sweep(key, mutation.ExpectedRevision);
-                HintIfLeft(key, isLease: false);
+                HintIfLeft(key, Sweep(key, mutation.ExpectedRevision), isLease: false);
                 break;
             case EntryCodec.EndLease:
                 EndLease(key, mutation.ExpectedRevision, mutation.LeaseEnd);
-                HintIfLeft(key, isLease: true);
+                HintIfLeft(key, _staged.ReadAux(key), isLease: true);
                 break;
             default:
                 throw Invariant.Unreachable(mutation.Kind);
@@ -99,7 +98,8 @@ internal sealed partial class GuardedWrite
     {
         ulong expiry = _regionTime + (ttlMs * 1_000);
         _batch!.HintExpiry(key, expiry, isLease);
-        StageAux(key, StandOf(key), expiry);
+        byte[]? beside = _staged.ReadAux(key);
+        StageAux(key, beside, AuxRecord.ReadSequence(beside), expiry);
         return expiry;
     }
 
@@ -154,9 +154,9 @@ internal sealed partial class GuardedWrite
 
     /// <summary>
     /// Removes the value only if it is the one that was found due, and dead by region time; and the note beside the
-    /// key, unless a value that is there now ends later.
+    /// key, unless a value that is there now ends later. Returns the record that is left beside the key.
     /// </summary>
-    private void Sweep(byte[] key, ulong revision)
+    private byte[]? Sweep(byte[] key, ulong revision)
     {
         ulong expiry = 0;
         byte[]? beside = _staged.ReadAux(key);
@@ -164,12 +164,13 @@ internal sealed partial class GuardedWrite
         {
             // Change law.
             _batch!.Writer!.Changes?.Forget(note.Revision);
-            _staged.SetAux(key, AuxRecord.WithNote(beside, default));
+            beside = AuxRecord.WithNote(beside, default);
+            _staged.SetAux(key, beside);
         }
 
         if (KeyMarks.IsHeld(beside))
         {
-            return;
+            return beside;
         }
 
         if (_staged.Peek(key) is { IsEmpty: false } stored)
@@ -177,7 +178,7 @@ internal sealed partial class GuardedWrite
             StoredValue.Read(stored, out ulong now, out expiry);
             if ((expiry & StoredValue.Lease) != 0)
             {
-                return;
+                return beside;
             }
 
             if (now == revision && expiry > 0 && expiry <= _regionTime)
@@ -188,16 +189,15 @@ internal sealed partial class GuardedWrite
             }
         }
 
-        if (expiry != AuxRecord.ReadExpiry(beside))
-        {
-            StageAux(key, AuxRecord.ReadSequence(beside), expiry);
-        }
+        return expiry == AuxRecord.ReadExpiry(beside)
+            ? beside
+            : StageAux(key, beside, AuxRecord.ReadSequence(beside), expiry);
     }
 
     /// <summary>The sweeper has forgotten the key, which may be held, or have been written again meanwhile.</summary>
-    private void HintIfLeft(byte[] key, bool isLease)
+    private void HintIfLeft(byte[] key, byte[]? beside, bool isLease)
     {
-        ulong due = DueKeys.DueOf(_staged.ReadAux(key));
+        ulong due = DueKeys.DueOf(beside);
         if (due != ExpirySchedule.Never)
         {
             _batch!.HintExpiry(key, Math.Max(due, _regionTime + ExpirySweeper.RetryMicroseconds), isLease);

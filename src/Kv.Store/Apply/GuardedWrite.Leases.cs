@@ -51,7 +51,7 @@ internal sealed partial class GuardedWrite
         if (now == revision && (expiry & StoredValue.Lease) != 0)
         {
             _staged.Delete(key);
-            StageAux(key, AuxRecord.ReadSequence(beside), expiry: 0);
+            StageAux(key, beside, AuxRecord.ReadSequence(beside), expiry: 0);
             Counts.CountExpired();
         }
     }

@@ -155,8 +155,7 @@ internal sealed partial class GuardedWrite
                 break;
             case MutationKind.SequenceReset:
                 _result.Results.Add(new MutationResult { Index = index, Start = StandOf(key) });
-                _staged.Touch(key);
-                StageAux(key, mutation.Number, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
+                StageSequence(key, mutation.Number);
                 break;
             default:
                 throw Invariant.Unreachable(mutation.Kind);
@@ -203,8 +202,7 @@ internal sealed partial class GuardedWrite
         }
         else if (step > 0)
         {
-            _staged.Touch(key);
-            StageAux(key, next + step, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
+            StageSequence(key, next + step);
         }
     }
 
@@ -261,11 +259,19 @@ internal sealed partial class GuardedWrite
     private void Put(byte[] key, ReadOnlySpan<byte> value, ulong expiry = 0) =>
         _staged.Put(key, StoredValue.Of(_revision, value, expiry));
 
-    private void StageAux(byte[] key, long next, ulong expiry)
+    private void StageSequence(byte[] key, long next)
     {
+        _staged.Touch(key);
         byte[]? beside = _staged.ReadAux(key);
-        DeleteNote note = AuxRecord.ReadNote(beside);
-        _staged.SetAux(key, AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(beside), note));
+        StageAux(key, beside, next, AuxRecord.ReadExpiry(beside));
+    }
+
+    /// <summary>Gives the key's present record another sequence and expiry, and returns the new record.</summary>
+    private byte[]? StageAux(byte[] key, byte[]? beside, long next, ulong expiry)
+    {
+        byte[]? record = AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(beside), AuxRecord.ReadNote(beside));
+        _staged.SetAux(key, record);
+        return record;
     }
 
     /// <summary>Of a write that took no effect, what its other mutations saw means nothing.</summary>

@@ -36,7 +36,7 @@ internal sealed class Overlay
     public bool TryFind(ColumnFamily family, byte[] key, out byte[]? value) => LayerOf(family).TryFind(key, out value);
 
     /// <summary>
-    /// By rising keys. Deleting the ranges first and then writing the rows gives the overlay's state.
+    /// Each key once, in any order. Deleting the ranges first and then writing the rows gives the overlay's state.
     /// </summary>
     public IEnumerable<Row> Rows(ColumnFamily family) => LayerOf(family).Rows;
 
@@ -66,15 +66,7 @@ internal sealed class Overlay
         /// <summary>The keys of the rows, from the first deleted range on: only ranges need them in order.</summary>
         private SortedSet<byte[]>? _keys;
 
-        public IEnumerable<Row> Rows
-        {
-            get
-            {
-                Row[] rows = [.. _rows.Select(static row => new Row(row.Key, row.Value))];
-                rows.AsSpan().Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
-                return rows;
-            }
-        }
+        public IEnumerable<Row> Rows => _rows.Select(static row => new Row(row.Key, row.Value));
 
         public IEnumerable<DeletedRange> Ranges => _ranges;
 
