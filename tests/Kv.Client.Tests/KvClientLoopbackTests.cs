@@ -181,6 +181,26 @@ public sealed class KvClientLoopbackTests
     }
 
     [Fact]
+    public async Task DistantClient_ReadsPagesAtOnce_UnlessTheirSizeIsSet_OrItLooksForAJobThatMayMove()
+    {
+        await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(1);
+        await using KvClient client = await cluster.ConnectAsync();
+        var queue = new Queues.KvQueue(client, "q");
+        string id = new('0', 32);
+        string lane = Encoding.UTF8.GetString(queue.Keys.DelayedLaneOf(id).Start.Span);
+        string[] keys = [.. Enumerable.Range(10, 30).Select(i => $"{lane}{i}")];
+        await client.BatchAsync(keys.Aggregate(new WriteBatch(), (batch, key) => batch.Put(key, "")), Cancelled);
+        cluster.DelayMs = 20;
+
+        Assert.Equal(keys, await KeysAsync(client, new ScanOptions { PageRowsMax = 5 }));
+        Assert.False(await new Queues.QueueJobs(queue).CancelAsync(id, Cancelled));
+        Assert.Equal(0, cluster.PlanCount);
+
+        Assert.Equal(keys, await KeysAsync(client, new ScanOptions()));
+        Assert.NotEqual(0, cluster.PlanCount);
+    }
+
+    [Fact]
     public async Task Lookups_ShowRegionsAndStores()
     {
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(2);

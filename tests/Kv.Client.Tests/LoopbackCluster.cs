@@ -36,6 +36,12 @@ internal sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>Most rows of a page.</summary>
     public int PageRows { get; set; } = 7;
 
+    /// <summary>Before each message is answered.</summary>
+    public int DelayMs { get; set; }
+
+    /// <summary>The scans that have asked for the bounds of pages, to read several at once.</summary>
+    public int PlanCount { get; private set; }
+
     public ulong ClusterId { get; set; } = 5;
 
     /// <summary>Its part in a pair of sites; null = none.</summary>
@@ -193,6 +199,7 @@ internal sealed class LoopbackCluster : IAsyncDisposable
         }
         else
         {
+            PlanCount += request.Scan.PlansPages ? 1 : 0;
             response.Scan = Scan(request.Scan);
         }
 

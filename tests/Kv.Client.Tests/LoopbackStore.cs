@@ -63,6 +63,7 @@ internal sealed class LoopbackStore : IAsyncDisposable
         while (await requests.ReadAsync() is { } message)
         {
             _cluster.OnMessage(message.Requests.Count);
+            await Task.Delay(_cluster.DelayMs);
             var answer = new PipelineResponse { ClusterId = _cluster.ClusterId };
             foreach (Request request in message.Requests)
             {

@@ -57,11 +57,14 @@ internal sealed class QueueJobs(KvQueue queue)
         return false;
     }
 
+    /// <summary>If its pages were read at once, a job could move from one that is not yet read to one that is.</summary>
+    private static ScanOptions KeysPageByPage(KvRange range) =>
+        new() { Start = range.Start, End = range.End, KeysOnly = true, PageRowsMax = int.MaxValue };
+
     /// <summary>In the order in which a job moves: it is ready, and then due later and later.</summary>
     private ValueTask<KeyValueEntry?> FindAsync(string id, CancellationToken cancellationToken) => queue.Client
         .ScanAsync(KvRange.Key(queue.Keys.Ready(id)), keysOnly: true, cancellationToken: cancellationToken)
-        .Concat(queue.Client.ScanAsync(
-            queue.Keys.DelayedLaneOf(id), keysOnly: true, cancellationToken: cancellationToken))
+        .Concat(queue.Client.ScanAsync(KeysPageByPage(queue.Keys.DelayedLaneOf(id)), cancellationToken))
         .Where(row => queue.Keys.Parse(row.Key.Span)?.Id == id)
         .Select(static row => (KeyValueEntry?)row)
         .FirstOrDefaultAsync(cancellationToken);

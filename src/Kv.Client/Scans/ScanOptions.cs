@@ -29,7 +29,10 @@ public sealed record ScanOptions
     /// <summary>Gets how each page achieves linearizability. The scan as a whole is not a snapshot.</summary>
     public KvReadMode Mode { get; init; }
 
-    /// <summary>Gets the maximum number of rows per page; 0 = as many as fit.</summary>
+    /// <summary>
+    /// Gets the maximum number of rows per page; 0 = as many as fit. With a maximum, each page is read after the one
+    /// before it. Without one, a distant client reads several pages at once.
+    /// </summary>
     public int PageRowsMax { get; init; }
 
     /// <summary>

@@ -60,9 +60,10 @@ internal static class ScanPages
     private static async ValueTask<Page<ScannedPage>> ReadPageAsync(
         KvClient client, ScanOptions options, PageRequest request, CancellationToken cancellationToken)
     {
-        if (request.PlansPages && !options.Delimiter.IsEmpty)
+        if (request.PlansPages && (options.PageRowsMax > 0 || !options.Delimiter.IsEmpty))
         {
-            // A bound inside a level would return that level twice.
+            // Without bounds, each page is read after the one before it. A bound inside a level would return that
+            // level twice.
             return new Page<ScannedPage>(default, 0, Next: null, []);
         }
 
@@ -71,7 +72,7 @@ internal static class ScanPages
             Start = request.Start,
             End = request.End,
             Reverse = request.Reverse,
-            Limit = PageLimit(request.RowsMax, request.PlansPages ? 0 : options.PageRowsMax),
+            Limit = PageLimit(request.RowsMax, options.PageRowsMax),
             BytesMax = request.BytesMax,
             Content = request.PlansPages ? PageContent.Plan : PageContent.PackedRows,
             KeysOnly = options.KeysOnly,
