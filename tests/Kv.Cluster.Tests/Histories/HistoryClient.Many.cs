@@ -39,8 +39,7 @@ internal sealed partial class HistoryClient
 
     /// <summary>
     /// A scan reads ahead, so each row was read between the scan's begin and its own arrival. A page that the caller
-    /// asks for is read after that call. A key that was left out belongs to the call of the row before it, or to a
-    /// later one.
+    /// asks for is read after that call, and begins right after the last row of the page before it.
     /// </summary>
     private async Task ReadRowsAsync(int first, int end, ScanOptions options, bool isByPages, CancellationToken cancel)
     {
@@ -48,7 +47,6 @@ internal sealed partial class HistoryClient
         int next = options.Reverse ? end - 1 : first;
         int behind = options.Reverse ? first - 1 : end;
         long called = _history.Now;
-        long callOfRowBefore = called;
         IAsyncEnumerable<KeyValueEntry> scan = isByPages
             ? ScanByPagesAsync(options, onCall: () => called = _history.Now, cancel)
             : _client.ScanAsync(options, cancel);
@@ -66,8 +64,7 @@ internal sealed partial class HistoryClient
 
             for (; next != key; next += step)
             {
-                _history.Saw(
-                    _number, next, OperationKind.Get, callOfRowBefore, arrived, new Observation(Found: false));
+                _history.Saw(_number, next, OperationKind.Get, called, arrived, new Observation(Found: false));
             }
 
             if (!found)
@@ -79,7 +76,6 @@ internal sealed partial class HistoryClient
                 ? new Observation(Found: true, Value: null, (long)rows.Current.Revision)
                 : Seen(key, rows.Current.Value, rows.Current.Revision);
             _history.Saw(_number, key, OperationKind.Get, called, arrived, seen);
-            callOfRowBefore = called;
             next += step;
         }
     }
