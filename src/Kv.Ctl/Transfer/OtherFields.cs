@@ -61,6 +61,6 @@ internal sealed partial class OtherFields(RowFields fields)
         new(Recovery.Text.ByteText.ToBytes(text), encoding)
         {
             IsBase64InDump = encoding is null && (IsOfKnownStore || _hasFlags)
-            && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field))),
+                && (RowFields.Usual.IsValue(field) || (_isOfEtcd && RowFields.Usual.IsKey(field))),
         };
 }
