@@ -10,7 +10,7 @@ import statistics
 import sys
 import tempfile
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from clusters import BenchError, Cluster, Shape, wait_until
@@ -41,6 +41,8 @@ class Cell:
 
     # The calls per second of each round: the baseline's, and the side's.
     rounds: list[tuple[float, float]]
+
+    failures: list[str] = field(default_factory=list)
 
     @property
     def ratio(self) -> float:
@@ -130,10 +132,13 @@ def run_interface(
             stack.callback(drivers[-1].close)
         warm_up(drivers, plan)
         for cell in cells:
-            measure(drivers, fillers, plan, cell, options.seconds)
-            if cell.work.writes_much:
+            try:
+                measure(drivers, fillers, plan, cell, options.seconds)
+            except BenchError as error:
+                cell.failures.append(f"{interface} {cell.work.title}: {error}")
+            if cell.work.writes_much or cell.failures:
                 wait_until("the stores rest", lambda: is_resting(clusters))
-            print(cell, file=sys.stderr, flush=True)
+            print(cell.failures[0] if cell.failures else cell, file=sys.stderr, flush=True)
     return cells
 
 
@@ -168,7 +173,9 @@ def main() -> None:
         cells = [cell for one in INTERFACES for cell in run_interface(one, clusters, fillers, plan, options)]
     if not cells:
         raise BenchError(f"no cell matches '{options.only}'")
-    report(cells)
+    report([cell for cell in cells if not cell.failures])
+    if failures := [failure for cell in cells for failure in cell.failures]:
+        raise BenchError("\n".join(["these cells have failed:", *failures]))
 
 
 if __name__ == "__main__":
