@@ -57,7 +57,7 @@ internal sealed class QueueJobs(KvQueue queue)
         return false;
     }
 
-    /// <summary>If its pages were read at once, a job could move from one that is not yet read to one that is.</summary>
+    /// <summary>If pages were read at once, a job could move from an unread page to one that was read.</summary>
     private static ScanOptions KeysPageByPage(KvRange range) =>
         new() { Start = range.Start, End = range.End, KeysOnly = true, PageRowsMax = int.MaxValue };
 
