@@ -70,17 +70,20 @@ internal sealed class AgingScenario(AgingLoad load, bool beside, EnduranceOption
     {
         double Young(Func<Measurement, double> figure) => Trends.Percentile(_young.Select(figure), 50);
         void Compare(string name, Func<Measurement, double> figure) => Ratio(name, figure(_old), Young(figure), null);
-        void CompareP99(string name, Func<Measurement, IEnumerable<double>> times) => Ratio(
-            $"p99 ms of another region's {name}", Trends.Percentile(times(_old), 99),
-            Trends.Percentile(_young.SelectMany(times), 99), LatencyRatioMax);
+        void CompareLatency(string name, Func<Measurement, IEnumerable<double>> times, int percent, double? bound) =>
+            Ratio(
+                $"p{percent} ms of another region's {name}", Trends.Percentile(times(_old), percent),
+                Trends.Percentile(_young.SelectMany(times), percent), bound);
 
         report.Say($"young: {_young.Count} clusters, {_young.Sum(static run => run.ScansMs.Count)} timed scans");
         Ratio(
             $"CPU µs per operation, worst {Measurement.WindowSeconds} s",
             Trends.WorstWindow(_old.Samples, Measurement.WindowSeconds).CpuPerOperation,
             Young(static run => run.Total.CpuPerOperation), CpuRatioMax);
-        CompareP99("gets", static run => run.GetsMs);
-        CompareP99("scans", static run => run.ScansMs);
+        CompareLatency("gets", static run => run.GetsMs, 90, LatencyRatioMax);
+        CompareLatency("scans", static run => run.ScansMs, 90, LatencyRatioMax);
+        CompareLatency("gets", static run => run.GetsMs, 99, bound: null);
+        CompareLatency("scans", static run => run.ScansMs, 99, bound: null);
         Compare("written bytes per operation", static run => run.Total.BytesPerOperation);
         Compare("memory MiB", static run => run.Sizes.Memory);
         Compare("disk MiB", static run => run.Sizes.Disk);

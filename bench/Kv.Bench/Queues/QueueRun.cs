@@ -11,6 +11,10 @@ namespace Kv.Bench.Queues;
 internal sealed class QueueRun(QueueLoads loads, QueueLoads young, int many)
 {
     private const int Turns = 9;
+
+    /// <summary>The ratio of one turn varies by a quarter, so a bound that is close to 1 needs more of them.</summary>
+    private const int AgingTurns = 31;
+
     private const int TurnJobs = 10_000;
 
     private bool _hasMissed;
@@ -65,11 +69,11 @@ internal sealed class QueueRun(QueueLoads loads, QueueLoads young, int many)
         await CompareAsync("the same in 8 workers", () => EmptyJobsAsync(loads, "queue/old", 8), PutsAsync, 0.1);
         await CompareAsync("beside their producers", () => loads.PassAsync("queue/old", TurnJobs), PutsAsync, 0.1);
         await loads.EnqueueAsync("queue/old", many);
-        await CompareAsync($"{many} waiting ÷ new", () => EmptyJobsAsync(loads, "queue/old"), NewQueueAsync, 0.8);
+        await CompareWithNewAsync($"{many} waiting ÷ new");
         int left = await loads.CountAsync("queue/old");
         double rate = await loads.WorkAsync("queue/old", left, workers: 1, QueueLoads.Callers, jobMs: 0);
         Console.WriteLine(FormattableString.Invariant($"these were done at {rate:F0} per second"));
-        await CompareAsync($"after {many} ÷ new", () => EmptyJobsAsync(loads, "queue/old"), NewQueueAsync, 0.8);
+        await CompareWithNewAsync($"after {many} ÷ new");
         return _hasMissed ? 1 : 0;
     }
 
@@ -83,17 +87,23 @@ internal sealed class QueueRun(QueueLoads loads, QueueLoads young, int many)
         return await loads.WorkAsync("queue/slow", 50 * workers, workers, concurrency: 1, jobMs: 100);
     }
 
+    private Task CompareWithNewAsync(string name) =>
+        CompareAsync(name, () => EmptyJobsAsync(loads, "queue/old"), NewQueueAsync, least: 0.8, AgingTurns);
+
     /// <summary>Judges the turn with the median ratio.</summary>
-    private async Task CompareAsync(string name, Func<Task<double>> measure, Func<Task<double>> basis, double least)
+    private async Task CompareAsync(
+        string name, Func<Task<double>> measure, Func<Task<double>> basis, double least, int turnCount = Turns)
     {
         var turns = new List<(double Figure, double Basis)>();
-        while (turns.Count < Turns)
+        while (turns.Count < turnCount)
         {
             turns.Add((await measure(), await basis()));
         }
 
-        (double figure, double other) = turns.OrderBy(static turn => turn.Figure / turn.Basis).ElementAt(Turns / 2);
+        (double figure, double other) = turns.OrderBy(static turn => turn.Figure / turn.Basis).ElementAt(turnCount / 2);
         Judge(name, figure, other, least);
+        Console.WriteLine("  its turns: " + string.Join(
+            ' ', turns.Select(static turn => FormattableString.Invariant($"{turn.Figure / turn.Basis:F2}"))));
     }
 
     private void Judge(string name, double figure, double basis, double least = 0, double most = double.MaxValue)
