@@ -55,6 +55,23 @@ public sealed class ReadAheadTests
     }
 
     [Fact]
+    public async Task Page_ThatHasFailedWhileItsCallerWorked_IsReadAgain()
+    {
+        const int FailedPage = 3 * RowsPerPage;
+        int failsAt = FailedPage;
+
+        await foreach (int[] rows in new ReadAhead(_clock).ReadAsync(
+            Whole, request => ValueTask.FromResult(Respond(request, RowsPerPage, failsAt))))
+        {
+            _taken.AddRange(rows);
+            failsAt = _taken.Count < FailedPage ? FailedPage : -1;
+        }
+
+        Assert.Equal(Enumerable.Range(0, RowCount), _taken);
+        Assert.Equal((RowCount / RowsPerPage) + 1, _pageCount);
+    }
+
+    [Fact]
     public async Task Range_WithALimit_IsNotReadFarBeyondIt()
     {
         await ReadAsync(Whole with { RowsMax = 100 }, RowsPerPage, roundTripMs: 50);

@@ -44,15 +44,17 @@ internal sealed class ReadAhead(TimeProvider clock)
         await foreach (Part<TRows> part in StartPartsAsync(range.From(rest) with { RowsMax = left }, read)
             .ConfigureAwait(false))
         {
-            Task<Page<TRows>>? reading = part.FirstPage ?? TryAsync(part.Range with { RowsMax = left }, read);
+            PageRequest request = part.Range with { RowsMax = left };
+            Task<Page<TRows>>? reading = part.FirstPage ?? TryAsync(request, read);
             while (reading is not null)
             {
-                page = await reading.ConfigureAwait(false);
+                // A page may have failed in an outage that has ended while the caller worked.
+                bool failedAhead = reading is { IsCompletedSuccessfully: true, Result.Failure: not null };
+                page = await (failedAhead ? TryAsync(request, read) : reading).ConfigureAwait(false);
                 page.Failure?.Throw();
                 left -= page.RowCount;
-                reading = page.Next is { } next && left > 0
-                    ? TryAsync(part.Range.From(next) with { RowsMax = left }, read)
-                    : null;
+                request = request.From(page.Next ?? default) with { RowsMax = left };
+                reading = page.Next is not null && left > 0 ? TryAsync(request, read) : null;
                 yield return page.Rows;
             }
 
