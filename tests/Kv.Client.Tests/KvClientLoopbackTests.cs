@@ -201,6 +201,32 @@ public sealed class KvClientLoopbackTests
     }
 
     [Fact]
+    public async Task Counts_OfOneClient_ShareTheRegionsThatAreCountedAtOnce()
+    {
+        await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(2);
+        await using KvClient client = await cluster.ConnectAsync();
+        await client.BatchAsync(new WriteBatch().Put("a", "").Put("z", ""), Cancelled);
+        using var stop = new CancellationTokenSource();
+        Task<long> StartCount() => client.CountAsync(KvRange.All, stop.Token).AsTask();
+        Assert.All(await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => StartCount())), n => Assert.Equal(2, n));
+        int before = cluster.CountedPageCount;
+
+        // Only the counts that do not wait for their first region reach the second.
+        cluster.MuteRegion = 10;
+        Task<long> first = StartCount();
+        await Wait.UntilAsync(() => cluster.CountedPageCount > before, "one count reads both regions at once");
+        Task<long>[] counts = [first, .. Enumerable.Range(0, 40).Select(_ => StartCount())];
+        for (int roundTrip = 0; roundTrip < 10; roundTrip++)
+        {
+            await client.GetAsync("z", Cancelled);
+        }
+
+        Assert.InRange(cluster.CountedPageCount - before, 1, 16);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(counts));
+    }
+
+    [Fact]
     public async Task Lookups_ShowRegionsAndStores()
     {
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(2);

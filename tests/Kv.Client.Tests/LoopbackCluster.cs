@@ -42,6 +42,9 @@ internal sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>The scans that have asked for the bounds of pages, to read several at once.</summary>
     public int PlanCount { get; private set; }
 
+    /// <summary>The pages of counts that were answered.</summary>
+    public int CountedPageCount { get; private set; }
+
     public ulong ClusterId { get; set; } = 5;
 
     /// <summary>Its part in a pair of sites; null = none.</summary>
@@ -200,6 +203,7 @@ internal sealed class LoopbackCluster : IAsyncDisposable
         else
         {
             PlanCount += request.Scan.PlansPages ? 1 : 0;
+            CountedPageCount += request.Scan.CountsRows ? 1 : 0;
             response.Scan = Scan(request.Scan);
         }
 

@@ -7,6 +7,8 @@ namespace Kv.Client;
 // Scans and lookups: sequences of pages.
 public sealed partial class KvClient
 {
+    private readonly CountedRegions _countedRegions = new();
+
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default) =>
@@ -15,7 +17,7 @@ public sealed partial class KvClient
     /// <inheritdoc/>
     public async ValueTask<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
     {
-        var count = new RangeCount(page => RunAsync(page, cancellationToken));
+        var count = new RangeCount(page => RunAsync(page, cancellationToken), _countedRegions);
         return (await count.RunAsync(range.Start.ToArray(), range.End.ToArray()).ConfigureAwait(false)).Count;
     }
 

@@ -80,6 +80,8 @@ internal sealed class RoutedCall(
 
     public TimeProvider Clock => router.Clock;
 
+    public CountedRegions CountedRegions => router.CountedRegions;
+
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
     public string? IdempotencyKey => KeyHeader switch
     {

@@ -52,7 +52,7 @@ internal static class RoutedScans
         await call.AdmitAsync(new Request { Scan = scan });
         long began = call.Clock.GetTimestamp();
         var partialTime = TimeSpan.FromMilliseconds(Math.Min(PartialCountMs, call.TimeoutMs / 4));
-        var counting = new RangeCount(CountPageAsync)
+        var counting = new RangeCount(CountPageAsync, call.CountedRegions)
         {
             PageTimeoutMs = () => call.LeftMs,
             EndsEarly = () => asked.AllowsPartial && call.Clock.GetElapsedTime(began) >= partialTime,

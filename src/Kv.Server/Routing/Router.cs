@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
 using Kv.Server.Hosting;
@@ -15,6 +16,8 @@ internal sealed record Router(StoreClient Client, GatewayMetrics Metrics, TimePr
     private const double MarginMsMax = 250;
 
     private const string WorkHeader = "kv-work-ms";
+
+    public CountedRegions CountedRegions { get; } = new();
 
     /// <summary>Of this store; 0 = it belongs to none yet.</summary>
     public Func<ulong> ClusterId { get; init; } = static () => 0;

@@ -3,10 +3,10 @@
 namespace Kv.Client.Core;
 
 /// <param name="run">Runs one page.</param>
-internal sealed class RangeCount(Func<ScanPageOperation, ValueTask> run)
+/// <param name="regions">Shared by all counts of the client.</param>
+internal sealed class RangeCount(Func<ScanPageOperation, ValueTask> run, CountedRegions regions)
 {
-    private const int RegionsAtOnce = 16;
-
+    private readonly List<Task<long>> _parts = [];
     private Exception? _failure;
 
     /// <summary>The timeout of the next page; 0 = the client's.</summary>
@@ -19,31 +19,42 @@ internal sealed class RangeCount(Func<ScanPageOperation, ValueTask> run)
     public async Task<(long Count, ReadOnlyMemory<byte> Next)> RunAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
-        List<Task<long>> parts = [];
         long count = 0;
         do
         {
             var regionEnd = new TaskCompletionSource<ReadOnlyMemory<byte>>(
                 TaskCreationOptions.RunContinuationsAsynchronously);
-            parts.Add(CountPartAsync(start, end, regionEnd));
+            regions.Add();
+            _parts.Add(CountPartAsync(start, end, regionEnd));
             ReadOnlyMemory<byte> next = await regionEnd.Task.ConfigureAwait(false);
             start = next.Span.SequenceEqual(end.Span) ? default : next;
-            if (parts.Count == RegionsAtOnce)
+            while (_parts.Count > 0 && regions.AreMany)
             {
-                Task<long> done = await Task.WhenAny(parts).ConfigureAwait(false);
-                parts.Remove(done);
-                count += await done.ConfigureAwait(false);
+                count += await TakePartAsync().ConfigureAwait(false);
             }
         }
         while (!start.IsEmpty && Volatile.Read(ref _failure) is null && !EndsEarly());
 
-        count += (await Task.WhenAll(parts).ConfigureAwait(false)).Sum();
+        while (_parts.Count > 0)
+        {
+            count += await TakePartAsync().ConfigureAwait(false);
+        }
+
         if (_failure is not null)
         {
             System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(_failure);
         }
 
         return (count, start);
+    }
+
+    /// <summary>Returns the count of the part that ends first.</summary>
+    private async Task<long> TakePartAsync()
+    {
+        Task<long> done = await Task.WhenAny(_parts).ConfigureAwait(false);
+        _parts.Remove(done);
+        regions.Remove();
+        return await done.ConfigureAwait(false);
     }
 
     /// <summary>Counts to the end of the first region. The first failure ends all parts.</summary>
