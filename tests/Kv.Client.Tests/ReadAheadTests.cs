@@ -18,7 +18,12 @@ public sealed class ReadAheadTests
     private readonly List<int> _taken = [];
     private int _pageCount;
     private int _roundTrips;
+    private int _roundTripsOfCaller;
     private int _mostInFlight;
+    private bool _rejectsPlans;
+
+    /// <summary>All requests fail after so many round trips.</summary>
+    private int _outageFrom = int.MaxValue;
 
     /// <summary>Bounds may be outdated, or missing.</summary>
     [Theory]
@@ -71,6 +76,31 @@ public sealed class ReadAheadTests
         Assert.Equal((RowCount / RowsPerPage) + 1, _pageCount);
     }
 
+    /// <summary>Whether the first request that fails is a plan or a page.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task Outage_WhileTheCallerWaits_FailsTheReadAfterOneTimeout(int goodRoundTrips)
+    {
+        _outageFrom = goodRoundTrips;
+
+        await Assert.ThrowsAsync<KvTimeoutException>(() => ReadAsync(Whole, RowsPerPage, roundTripMs: 50));
+
+        Assert.Equal(goodRoundTrips + 1, _roundTripsOfCaller);
+    }
+
+    [Fact]
+    public async Task Plan_ThatIsRejected_LeavesTheRangeToBeReadPageByPage()
+    {
+        _rejectsPlans = true;
+
+        await ReadAsync(Whole, RowsPerPage, roundTripMs: 50);
+
+        Assert.Equal(Enumerable.Range(0, RowCount), _taken);
+    }
+
     [Fact]
     public async Task Range_WithALimit_IsNotReadFarBeyondIt()
     {
@@ -98,6 +128,11 @@ public sealed class ReadAheadTests
         ReadOnlyMemory<byte>? NextAfter(int count) =>
             count < end - start ? BoundAfter(count) : default(ReadOnlyMemory<byte>?);
         int rowsMax = (int)Math.Min(end - start, request.RowsMax);
+        if (request.PlansPages && _rejectsPlans)
+        {
+            throw new KvException("a later row is corrupt");
+        }
+
         if (request.PlansPages)
         {
             int planned = rowsPerBound == 0 ? rowsMax : Math.Min(rowsMax, 32 * rowsPerBound);
@@ -130,7 +165,9 @@ public sealed class ReadAheadTests
         {
             _inFlight.Add(new TaskCompletionSource());
             await _inFlight[^1].Task;
-            return Respond(request, rowsPerBound, failsAt);
+            return _roundTrips < _outageFrom
+                ? Respond(request, rowsPerBound, failsAt)
+                : throw new KvTimeoutException("an outage");
         }
     }
 
@@ -140,6 +177,7 @@ public sealed class ReadAheadTests
         {
             List<TaskCompletionSource> due = [.. _inFlight];
             _inFlight.Clear();
+            _roundTripsOfCaller += reading.IsCompleted ? 0 : 1;
             _mostInFlight = Math.Max(_mostInFlight, due.Count);
             _clock.AdvanceTo(Instant.FromMs(_clock.Ms + roundTripMs));
             due.ForEach(static page => page.SetResult());

@@ -16,6 +16,9 @@ internal sealed record Page<TRows>(
 {
     /// <summary>A page that is read ahead may never be awaited, so its task must not fail.</summary>
     public ExceptionDispatchInfo? Failure { get; init; }
+
+    /// <summary>The timestamp of the failure.</summary>
+    public long FailedAt { get; init; }
 }
 
 /// <summary>One for each client, since its bulk reads share one line.</summary>
@@ -41,6 +44,7 @@ internal sealed class ReadAhead(TimeProvider clock)
             yield break;
         }
 
+        long waitingSince = clock.GetTimestamp();
         await foreach (Part<TRows> part in StartPartsAsync(range.From(rest) with { RowsMax = left }, read)
             .ConfigureAwait(false))
         {
@@ -48,14 +52,19 @@ internal sealed class ReadAhead(TimeProvider clock)
             Task<Page<TRows>>? reading = part.FirstPage ?? TryAsync(request, read);
             while (reading is not null)
             {
-                // A page may have failed in an outage that has ended while the caller worked.
-                bool failedAhead = reading is { IsCompletedSuccessfully: true, Result.Failure: not null };
-                page = await (failedAhead ? TryAsync(request, read) : reading).ConfigureAwait(false);
+                page = await reading.ConfigureAwait(false);
+                if (page.Failure is not null && page.FailedAt <= waitingSince)
+                {
+                    // The caller has not waited for it, and the outage may have ended since.
+                    page = await TryAsync(request, read).ConfigureAwait(false);
+                }
+
                 page.Failure?.Throw();
                 left -= page.RowCount;
                 request = request.From(page.Next ?? default) with { RowsMax = left };
                 reading = page.Next is not null && left > 0 ? TryAsync(request, read) : null;
                 yield return page.Rows;
+                waitingSince = clock.GetTimestamp();
             }
 
             if (left <= 0)
@@ -65,7 +74,7 @@ internal sealed class ReadAhead(TimeProvider clock)
         }
     }
 
-    private static async Task<Page<TRows>> TryAsync<TRows>(
+    private async Task<Page<TRows>> TryAsync<TRows>(
         PageRequest request, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
         try
@@ -74,7 +83,11 @@ internal sealed class ReadAhead(TimeProvider clock)
         }
         catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
         {
-            return new Page<TRows>(default!, 0, null, []) { Failure = ExceptionDispatchInfo.Capture(e) };
+            return new Page<TRows>(default!, 0, null, [])
+            {
+                Failure = ExceptionDispatchInfo.Capture(e),
+                FailedAt = clock.GetTimestamp(),
+            };
         }
     }
 
@@ -84,7 +97,7 @@ internal sealed class ReadAhead(TimeProvider clock)
     {
         var started = new Queue<Part<TRows>>();
         long startedBytes = 0;
-        await foreach ((PageRequest planned, long bytes) in PlanAsync(range, read).ConfigureAwait(false))
+        await foreach (Part<TRows> planned in PlanAsync(range, read).ConfigureAwait(false))
         {
             while ((!_window.HasRoom || startedBytes >= _window.Limit) && started.TryDequeue(out Part<TRows>? oldest))
             {
@@ -93,10 +106,10 @@ internal sealed class ReadAhead(TimeProvider clock)
             }
 
             // With room for rows that were added since.
-            Task<Page<TRows>>? first =
-                bytes > 0 ? TimeAsync(planned with { BytesMax = 2 * PageBytes }, bytes, read) : null;
-            started.Enqueue(new Part<TRows>(planned, first, bytes));
-            startedBytes += bytes;
+            PageRequest first = planned.Range with { BytesMax = 2 * PageBytes };
+            bool isPlanned = planned.Bytes > 0;
+            started.Enqueue(isPlanned ? planned with { FirstPage = TimeAsync(first, planned.Bytes, read) } : planned);
+            startedBytes += planned.Bytes;
         }
 
         while (started.TryDequeue(out Part<TRows>? part))
@@ -107,9 +120,10 @@ internal sealed class ReadAhead(TimeProvider clock)
 
     /// <summary>
     /// Cuts the range into parts of about a page. If the store is near, or a plan fails, the rest of the range is one
-    /// part of 0 bytes, which is read page by page. So a plan's failure is never reported, but a page's is.
+    /// part of 0 bytes, which is read page by page. A plan's timeout counts as that of this part's first page.
+    /// Its other failures are left to the pages, since they may concern later rows.
     /// </summary>
-    private async IAsyncEnumerable<(PageRequest Range, long Bytes)> PlanAsync<TRows>(
+    private async IAsyncEnumerable<Part<TRows>> PlanAsync<TRows>(
         PageRequest range, Func<PageRequest, ValueTask<Page<TRows>>> read)
     {
         PageRequest request = range with { BytesMax = PageBytes, PlansPages = true };
@@ -120,24 +134,25 @@ internal sealed class ReadAhead(TimeProvider clock)
             planning = plan.Next is not null && request.RowsMax > 0 ? TryAsync(request, read) : null;
             foreach (PageBound bound in plan.Bounds)
             {
-                yield return (range.UpTo(bound.EndKey.Memory), bound.Bytes);
+                yield return new Part<TRows>(range.UpTo(bound.EndKey.Memory), bound.Bytes);
                 range = range.From(bound.EndKey.Memory);
             }
 
             if (plan.Next is not { } next)
             {
-                yield return (range, PageBytes);
+                yield return new Part<TRows>(range, PageBytes);
                 yield break;
             }
 
             if (plan.Bounds is not [.., var last] || !last.EndKey.Span.SequenceEqual(next.Span))
             {
-                yield return (range.UpTo(next), PageBytes);
+                yield return new Part<TRows>(range.UpTo(next), PageBytes);
                 range = range.From(next);
             }
         }
 
-        yield return (range, 0);
+        bool hasTimedOut = planning is { Result.Failure.SourceException: KvTimeoutException };
+        yield return new Part<TRows>(range, Bytes: 0, FirstPage: hasTimedOut ? planning : null);
     }
 
     private async Task<Page<TRows>> TimeAsync<TRows>(
@@ -158,5 +173,5 @@ internal sealed class ReadAhead(TimeProvider clock)
         return page;
     }
 
-    private sealed record Part<TRows>(PageRequest Range, Task<Page<TRows>>? FirstPage, long Bytes);
+    private sealed record Part<TRows>(PageRequest Range, long Bytes, Task<Page<TRows>>? FirstPage = null);
 }
