@@ -175,7 +175,8 @@ internal sealed class Scenarios(string[] command)
         async Task<string> RecordAsync(int caller)
         {
             List<string> done = [];
-            for (int step = caller; !killing.IsCompleted; step++)
+            bool HasEnough() => done.Count(static line => line.Length > 0) >= 6;
+            for (int step = caller; !killing.IsCompleted || !HasEnough(); step++)
             {
                 (string text, string op, string[] words) = (step % 4) switch
                 {
@@ -270,6 +271,10 @@ internal sealed class Scenarios(string[] command)
         cluster.Resume(0);
         Reply[] replies = await Task.WhenAll(calls);
 
+        // The store works through the requests that have queued in its sockets, which takes long on a busy machine.
+        await Wait.UntilAsync(async () => await client.TryAsync("get", "n") is { Outcome: not "ok" } failed
+            ? failed.Text
+            : null);
         string[] sums = [.. replies.Where(static one => one.Outcome == "ok").Select(static one => one.Text)];
         int inDoubtCount = replies.Count(static one => one.Outcome == "in_doubt");
         Assert.InRange(Number(await client.CallAsync("get", "n")), sums.Length, sums.Length + inDoubtCount);
