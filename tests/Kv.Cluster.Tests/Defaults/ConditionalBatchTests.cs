@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
@@ -13,6 +14,9 @@ public sealed class ConditionalBatchTests(ITestOutputHelper output)
     private const int Clients = 12;
     private const int Rounds = 6;
     private const int AttemptsPerLayout = 60;
+
+    /// <summary>The seats of bookings whose response was late, and whose region has split since.</summary>
+    private readonly ConcurrentQueue<string[]> _undetermined = new();
 
     private int _attempts;
 
@@ -42,7 +46,10 @@ public sealed class ConditionalBatchTests(ITestOutputHelper output)
 
         output.WriteLine($"{booked.Length / 2} of {_attempts} attempts have booked");
         Assert.InRange(booked.Length / 2, 1, _attempts - 1);
-        Assert.Equal(booked.Order(StringComparer.Ordinal), (await lab.ScanAsync("")).Split(' '));
+        string[] stored = (await lab.ScanAsync("")).Split(' ');
+        IEnumerable<string> unconfirmed =
+            _undetermined.Where(seats => seats.Any(stored.Contains)).SelectMany(static seats => seats);
+        Assert.Equal(booked.Concat(unconfirmed).Order(StringComparer.Ordinal), stored);
 
         async Task ChangeAsync(Func<Task> change)
         {
@@ -72,8 +79,15 @@ public sealed class ConditionalBatchTests(ITestOutputHelper output)
             batch = random.Chance(0.5)
                 ? batch.PutIfAbsent(back, $"{booking}")
                 : batch.Require(back, KvExpectation.Absent).Put(back, $"{booking}");
-            BatchResult result = await client.BatchAsync(batch, Token);
-            seats.AddRange(result.AllApplied ? [$"{outward}={booking}", $"{back}={booking}"] : []);
+            string[] both = [$"{outward}={booking}", $"{back}={booking}"];
+            try
+            {
+                seats.AddRange((await client.BatchAsync(batch, Token)).AllApplied ? both : []);
+            }
+            catch (KvUndeterminedException)
+            {
+                _undetermined.Enqueue(both);
+            }
         }
 
         return seats;
