@@ -46,6 +46,9 @@ public sealed class ConditionalBatchTests(ITestOutputHelper output)
 
         output.WriteLine($"{booked.Length / 2} of {_attempts} attempts have booked");
         Assert.InRange(booked.Length / 2, 1, _attempts - 1);
+
+        // A change of the layout can leave only the booking in doubt that a client has in flight.
+        Assert.InRange(_undetermined.Count, 0, Clients * 2 * Rounds);
         string[] stored = (await lab.ScanAsync("")).Split(' ');
         IEnumerable<string> unconfirmed =
             _undetermined.Where(seats => seats.Any(stored.Contains)).SelectMany(static seats => seats);

@@ -61,7 +61,10 @@ public sealed class ReleasedSampleTests
         Assert.Contains("a store before 0.8.0, a load balancer in gRPC mode", printed);
     }
 
-    /// <summary>The tour also times a failover, which a busy machine delays. The soak of kills bounds that.</summary>
+    /// <summary>
+    /// The tour also times a failover, which a busy machine delays. The soak of kills bounds that time. Here each write
+    /// has to be acknowledged within the client's timeout, also those that were in flight at the kill.
+    /// </summary>
     [Fact]
     public async Task Tour_PassesItsChecks()
     {
