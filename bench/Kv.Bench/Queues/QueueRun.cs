@@ -61,7 +61,9 @@ internal sealed class QueueRun(QueueLoads loads, QueueLoads young, int many)
     private async Task<int> MeasureAsync()
     {
         await loads.PassAsync("queue/warm-up", 2 * TurnJobs);
-        (double startMs, double putMs, long writes) = await loads.IdleAsync("queue/idle");
+
+        // The warm-up may split its region. The merge that follows raises the revision, which would count as writes.
+        (double startMs, double putMs, long writes) = await young.IdleAsync("queue/idle");
         Judge("an idle worker starts a job ÷ a put, ms", startMs, putMs, most: 5);
         Judge("writes of an idle worker", writes, 1, most: 0);
         Judge("jobs of 100 ms, 16 workers ÷ one", await SlowJobsAsync(16), await SlowJobsAsync(1), least: 12);
