@@ -62,7 +62,8 @@ internal sealed class QueueRun(QueueLoads loads, QueueLoads young, int many)
     {
         await loads.PassAsync("queue/warm-up", 2 * TurnJobs);
 
-        // The warm-up may split its region. The merge that follows raises the revision, which would count as writes.
+        // The idle worker uses the second cluster. In the first, the warm-up may split a region. The merge that follows
+        // raises the region's revision, which would count as writes.
         (double startMs, double putMs, long writes) = await young.IdleAsync("queue/idle");
         Judge("an idle worker starts a job ÷ a put, ms", startMs, putMs, most: 5);
         Judge("writes of an idle worker", writes, 1, most: 0);

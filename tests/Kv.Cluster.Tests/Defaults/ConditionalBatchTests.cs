@@ -47,7 +47,7 @@ public sealed class ConditionalBatchTests(ITestOutputHelper output)
         output.WriteLine($"{booked.Length / 2} of {_attempts} attempts have booked");
         Assert.InRange(booked.Length / 2, 1, _attempts - 1);
 
-        // A change of the layout can leave only the booking in doubt that a client has in flight.
+        // Each client has one booking in flight, so a split or a merge leaves at most one per client in doubt.
         Assert.InRange(_undetermined.Count, 0, Clients * 2 * Rounds);
         string[] stored = (await lab.ScanAsync("")).Split(' ');
         IEnumerable<string> unconfirmed =
