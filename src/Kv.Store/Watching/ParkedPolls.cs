@@ -66,14 +66,30 @@ internal sealed class ParkedPolls
         Dictionary<ByteString, List<ChangePoll>> byPrefix, ByteString prefix, Predicate<ChangePoll> isWanted,
         List<ChangePoll> taken)
     {
-        if (byPrefix.TryGetValue(prefix, out List<ChangePoll>? polls) && polls.Exists(isWanted))
+        if (!byPrefix.TryGetValue(prefix, out List<ChangePoll>? polls))
         {
-            taken.AddRange(polls.FindAll(isWanted));
-            Count -= polls.RemoveAll(isWanted);
-            if (polls.Count == 0 && byPrefix.Remove(prefix) && byPrefix.Count == 0)
+            return;
+        }
+
+        // Each poll is tested once, since the result may depend on state that another thread changes.
+        int kept = 0;
+        for (int i = 0; i < polls.Count; i++)
+        {
+            if (isWanted(polls[i]))
             {
-                _byPrefixLength.Remove(prefix.Length);
+                taken.Add(polls[i]);
             }
+            else
+            {
+                polls[kept++] = polls[i];
+            }
+        }
+
+        Count -= polls.Count - kept;
+        polls.RemoveRange(kept, polls.Count - kept);
+        if (kept == 0 && byPrefix.Remove(prefix) && byPrefix.Count == 0)
+        {
+            _byPrefixLength.Remove(prefix.Length);
         }
     }
 }

@@ -152,11 +152,14 @@ internal sealed class WatchLoop : Pump
     {
         RegionFeed feed = region.Feed!;
         int parked = feed.Parked.Count;
-        bool leads = region.Leader.Peer == region.Self && !region.IsGone;
+
+        // Read once: if another thread removes the region during this tick, the next tick releases its polls.
+        bool isGone = region.IsGone;
+        bool leads = region.Leader.Peer == region.Self && !isGone;
         releasesAll |= parked > 0 && Buggify.At("store.watch.releaseEarly");
         feed.Release(poll => releasesAll || !leads || poll.Deadline <= _now || poll.WhyNotPrimary() is not null);
         _parkedCount -= parked - feed.Parked.Count;
-        return feed.Trim() && !region.IsGone;
+        return feed.Trim() && !isGone;
     }
 
     private ulong TimeOf(RegionHandle region) => Math.Max(_regionClock.Now(region), region.RegionTime);
