@@ -32,7 +32,8 @@ internal sealed class CredentialsScenario(string[] command)
         }
 
         await RunKvctlAsync(admin, "access mode on");
-        using var client = new Driver([.. tls, $"KVCTL_TOKEN_FILE={folder["first"]}", .. command], cluster.Seeds);
+        using Driver client =
+            await Driver.StartAsync([.. tls, $"KVCTL_TOKEN_FILE={folder["first"]}", .. command], cluster.Seeds);
         await client.CallAsync("put", "first/key", "");
         await Wait.UntilAsync(async () =>
             await client.TryAsync("put", "second/key", "") is { Outcome: not "denied" } reply ? $"{reply}" : null);

@@ -14,12 +14,11 @@ internal sealed class Driver : IDisposable
 {
     private readonly Process _process;
     private readonly ConcurrentDictionary<string, TaskCompletionSource<Reply>> _open = [];
+    private readonly ConcurrentQueue<Task<Reply>> _background = [];
     private readonly Lock _writing = new();
     private int _lastId;
 
-    /// <param name="command">Of <see cref="CommandOf"/>.</param>
-    /// <param name="seeds">The client's.</param>
-    public Driver(string[] command, IEnumerable<string> seeds)
+    private Driver(string[] command, IEnumerable<string> seeds)
     {
         _process = TestScope.Start(new ProcessStartInfo("env", [.. command, string.Join(',', seeds)])
         {
@@ -49,6 +48,19 @@ internal sealed class Driver : IDisposable
             Built("clients/java/target/classes"), Built("clients/java/target/test-classes"),
             .. ((string[])["core", "databind", "annotations"]).Select(name => $"/usr/share/java/jackson-{name}.jar"),
         ]);
+
+    /// <summary>
+    /// Returns once a store has responded. On a busy machine, a process can take a call's whole timeout to start.
+    /// </summary>
+    /// <param name="command">Of <see cref="CommandOf"/>.</param>
+    /// <param name="seeds">The client's.</param>
+    public static async Task<Driver> StartAsync(string[] command, IEnumerable<string> seeds)
+    {
+        var driver = new Driver(command, seeds);
+        await Wait.UntilAsync(async () =>
+            await driver.TryAsync("get", "absent") is { Outcome: "unavailable" } failed ? failed.Text : null);
+        return driver;
+    }
 
     /// <summary>A new language needs only its line here.</summary>
     public static string[] CommandOf(string client) => client switch
@@ -87,6 +99,30 @@ internal sealed class Driver : IDisposable
         Reply reply = await TryAsync(op, words);
         Assert.True(reply.Outcome == "ok", $"{op} has failed: {reply}");
         return reply.Text;
+    }
+
+    /// <summary>Starts a watch or a worker, which has to run until the test ends.</summary>
+    public void RunInBackground(string op, params string[] words) => _background.Enqueue(TryAsync(op, words));
+
+    /// <summary>Returns after the watch's first batch. Before that, a fault may end the watch.</summary>
+    public async Task StartWatchAsync(string prefix)
+    {
+        await CallAsync("put", $"{prefix}before", "");
+        RunInBackground("watch", prefix);
+        await Wait.UntilAsync(() => HasSeen($"{prefix}before"));
+    }
+
+    /// <summary>
+    /// Whether the event has arrived, with any value if none is given. Fails if a watch or a worker has ended.
+    /// </summary>
+    public bool HasSeen(string name, string? value = null)
+    {
+        if (_background.FirstOrDefault(static call => call.IsCompletedSuccessfully) is { } ended)
+        {
+            Assert.Fail($"a watch or a worker has ended: {ended.Result}");
+        }
+
+        return Events.Any(one => one.Name == name && (value is null || one.Value == value));
     }
 
     /// <summary>Stops or continues the process.</summary>

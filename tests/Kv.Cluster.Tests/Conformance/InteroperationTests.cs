@@ -21,7 +21,7 @@ public sealed class InteroperationTests : IAsyncLifetime
     {
         string[][] commands = [.. Driver.Clients.Select(Driver.CommandOf)];
         _cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
-        _clients = [.. commands.Select(command => new Driver(command, _cluster.Seeds))];
+        _clients = await Task.WhenAll(commands.Select(command => Driver.StartAsync(command, _cluster.Seeds)));
     }
 
     public ValueTask DisposeAsync()
@@ -75,7 +75,8 @@ public sealed class InteroperationTests : IAsyncLifetime
     {
         (Driver one, Driver other, string name) = pair;
         string id = await one.CallAsync("enqueue", name, "0");
-        _ = other.TryAsync("work", name, "60");
+        other.RunInBackground("work", name, "60");
+        await Wait.UntilAsync(() => other.HasSeen(id));
         await Wait.UntilAsync(async () => await one.CallAsync("get", $"done/{id}") == "1" ? null : $"{name}: not done");
     }));
 }

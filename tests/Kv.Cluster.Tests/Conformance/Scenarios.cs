@@ -44,13 +44,10 @@ internal sealed class Scenarios(string[] command)
 
     private static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
 
-    private static Task WaitForAsync(Driver client, string name) =>
-        Wait.UntilAsync(() => client.Events.Any(one => one.Name == name));
-
     private async Task OperationsAsync()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         const string Script = """
             get k = none; swap k é = none; put_if k x 1 = False; put_if k é 1 = True; add k = 2; append k 0 = 2
             touch k x 60 = False; touch k 20 60 = True; multi_get k absent k = 20 none 20; delete_if k 1 = False
@@ -78,7 +75,7 @@ internal sealed class Scenarios(string[] command)
     private async Task TransactionsAsync()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         int[] callers = [.. Enumerable.Range(1, 16)];
 
         string[] sums = await Task.WhenAll(callers.Select(_ => client.CallAsync("increment", "0/n", "é/n")));
@@ -91,7 +88,7 @@ internal sealed class Scenarios(string[] command)
     private async Task LostResponsesAsync()
     {
         await using Line line = await Line.StartAsync();
-        using var client = new Driver(command, line.Seeds);
+        using Driver client = await Driver.StartAsync(command, line.Seeds);
         await client.CallAsync("increment", "0/n", "é/n");
         for (int sum = 2; sum < 10; sum++)
         {
@@ -104,10 +101,8 @@ internal sealed class Scenarios(string[] command)
     private async Task BrokenWatchAsync()
     {
         await using Line line = await Line.StartAsync();
-        using var client = new Driver(command, line.Seeds);
-        await client.CallAsync("put", "w/before", "");
-        _ = client.TryAsync("watch", "w/");
-        await WaitForAsync(client, "w/before");
+        using Driver client = await Driver.StartAsync(command, line.Seeds);
+        await client.StartWatchAsync("w/");
 
         // The store's own client needs no line to its own regions.
         line.IsCut = true;
@@ -120,7 +115,7 @@ internal sealed class Scenarios(string[] command)
         await Wait.UntilAsync(async () =>
         {
             await client.CallAsync("put", "w/later", "");
-            return client.Events.Any(static one => one.Name == "w/later") ? null : "the watch has not resumed";
+            return client.HasSeen("w/later") ? null : "the watch has not resumed";
         });
 
         Assert.Single(client.Events, static one => one.Name == "w/during");
@@ -130,7 +125,7 @@ internal sealed class Scenarios(string[] command)
     {
         const int BytesPerCut = 2 << 20;
         await using Line line = await Line.StartAsync();
-        using var client = new Driver(command, line.Seeds);
+        using Driver client = await Driver.StartAsync(command, line.Seeds);
         string[] keys = [.. Enumerable.Range(10_000, 8_000).Select(static number => $"s/{number}")];
         await using (var writer = new KvClient(new KvClientOptions { Seeds = line.Seeds }))
         {
@@ -147,9 +142,9 @@ internal sealed class Scenarios(string[] command)
     private async Task KillsAsync()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         var faults = new FaultDriver(cluster, new DeterministicRandom(TestVariables.Seed()));
-        _ = client.TryAsync("watch", "0/");
+        await client.StartWatchAsync("0/");
         Task killing = KillAllAsync();
 
         string[] lines = await Task.WhenAll(Enumerable.Range(0, 6).Select(RecordAsync));
@@ -159,7 +154,7 @@ internal sealed class Scenarios(string[] command)
         LinearizabilityVerdict verdict = new LinearizabilityChecker().Check(history);
         Assert.True(verdict.IsLinearizable && history.Length > 30, $"{history.Length} calls: {verdict}");
         string last = await client.CallAsync("add", "0/sum");
-        await Wait.UntilAsync(() => client.Events.Contains(("0/sum", last)));
+        await Wait.UntilAsync(() => client.HasSeen("0/sum", last));
         long[] seen = [.. client.Events.Where(static one => one.Name == "0/sum").Select(one => Number(one.Value))];
         Assert.Equal(seen.Order(), seen);
 
@@ -223,7 +218,7 @@ internal sealed class Scenarios(string[] command)
             await Proxy.StartAsync(balancer, speaksHttp: false, routes, folder);
         }
 
-        using var client = new Driver(command, balancer is null ? cluster.Seeds : fronts[..1]);
+        using Driver client = await Driver.StartAsync(command, balancer is null ? cluster.Seeds : fronts[..1]);
         int sum = (int)Number(await client.CallAsync("add", "n"));
         for (int store = 0; store < cluster.Stores.Count; store++)
         {
@@ -241,8 +236,8 @@ internal sealed class Scenarios(string[] command)
     {
         await using Sites sites = await Sites.StartAsync();
         await sites.FollowAsync();
-        using var client = new Driver(command, sites.BothSeeds.Split(','));
-        _ = client.TryAsync("watch", "n");
+        using Driver client = await Driver.StartAsync(command, sites.BothSeeds.Split(','));
+        await client.StartWatchAsync("n");
         await client.CallAsync("lock", "leader", LongTtl);
         await client.CallAsync("add", "n");
 
@@ -251,14 +246,14 @@ internal sealed class Scenarios(string[] command)
         Assert.Equal("2", await client.CallAsync("add", "n"));
         Assert.Equal(("1", "2"), (await sites.Writer.GetTextAsync("n"), await sites.Reader.GetTextAsync("n")));
         await Wait.UntilAsync(async () => await client.CallAsync("is_held", "leader") == "False" ? null : "it is held");
-        await Wait.UntilAsync(() => client.Events.Contains(("n", "2")));
+        await Wait.UntilAsync(() => client.HasSeen("n", "2"));
     }
 
     /// <summary>The store stands still for longer than a call's timeout while calls pile up.</summary>
     private async Task OverloadAsync()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         await client.CallAsync("lock", "leader", "60");
         cluster.Pause(0);
         List<Task<Reply>> calls = [];
@@ -286,7 +281,7 @@ internal sealed class Scenarios(string[] command)
     private async Task NarrowLineAsync()
     {
         await using Line line = await Line.StartAsync();
-        using var client = new Driver(command, line.Seeds);
+        using Driver client = await Driver.StartAsync(command, line.Seeds);
         string value = Convert.ToHexString(System.Security.Cryptography.RandomNumberGenerator.GetBytes(400_000));
         await client.CallAsync("put", "large", "");
         line.PauseMs = 60;
@@ -301,7 +296,7 @@ internal sealed class Scenarios(string[] command)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
         await using KvClient other = await cluster.ConnectAsync();
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         await client.CallAsync("lock", "leader", $"{TtlSeconds}");
         await Task.Delay(BeyondTtl, Token);
         Assert.Null(await other.TryLockAsync("leader", cancellationToken: Token));
@@ -320,7 +315,7 @@ internal sealed class Scenarios(string[] command)
     private async Task CutOffHolderAsync()
     {
         await using Line line = await Line.StartAsync();
-        using var client = new Driver(command, line.Seeds);
+        using Driver client = await Driver.StartAsync(command, line.Seeds);
         await client.CallAsync("lock", "leader", $"{TtlSeconds}");
 
         line.IsCut = true;
@@ -333,7 +328,7 @@ internal sealed class Scenarios(string[] command)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 4);
         await using KvClient other = await cluster.ConnectAsync();
-        using var client = new Driver(command, cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
         var fair = new KvLockOptions { Fair = true, TimeToLive = TimeSpan.FromHours(1) };
         KvLock first = await other.LockAsync("turn", fair, Token);
         Task<string> second = client.CallAsync("lock", "turn", LongTtl);
@@ -359,13 +354,13 @@ internal sealed class Scenarios(string[] command)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 3, regions: 4);
         await using KvClient other = await cluster.ConnectAsync();
-        using var client = new Driver(command, cluster.Seeds);
-        using var rival = new Driver(Driver.CommandOf("dotnet"), cluster.Seeds);
+        using Driver client = await Driver.StartAsync(command, cluster.Seeds);
+        using Driver rival = await Driver.StartAsync(Driver.CommandOf("dotnet"), cluster.Seeds);
         var queue = new KvQueue(other, "mail");
         List<string> ids = [await queue.EnqueueAsync($"{BeyondTtl.TotalSeconds}", cancellationToken: Token)];
-        _ = client.TryAsync("work", "mail", $"{TtlSeconds}");
-        await WaitForAsync(client, ids[0]);
-        _ = rival.TryAsync("work", "mail", $"{TtlSeconds}");
+        client.RunInBackground("work", "mail", $"{TtlSeconds}");
+        await Wait.UntilAsync(() => client.HasSeen(ids[0]));
+        rival.RunInBackground("work", "mail", $"{TtlSeconds}");
 
         ids.AddRange(
             await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => client.CallAsync("enqueue", "mail", "1"))));
@@ -375,7 +370,7 @@ internal sealed class Scenarios(string[] command)
             var left => $"{left} jobs are left",
         });
 
-        await Wait.UntilAsync(() => client.Events.Count + rival.Events.Count >= ids.Count);
+        await Wait.UntilAsync(() => ids.All(id => client.HasSeen(id) || rival.HasSeen(id)));
         Assert.Equal(ids.Select(static id => (id, "1")).Order(), client.Events.Concat(rival.Events).Order());
         Assert.Equal(
             ids.Order().Select(static id => $"done/{id}=1"),
