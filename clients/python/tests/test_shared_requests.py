@@ -7,6 +7,7 @@ import secrets
 import socket
 import sys
 import threading
+import time
 import unittest
 import warnings
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ from support import PATIENCE, SEEDS, run_program, wait_until
 import kvstore.aio
 from kvstore._http import Connection
 from kvstore._process import Process
-from kvstore._session import BATCH
+from kvstore._session import BATCH, Session
 
 TASKS = 100
 
@@ -290,6 +291,31 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             await self.kv.put(f"{self.key}/{number}", str(number))
             self.assertEqual([[b"%d" % number]] * 19, await asyncio.gather(*(values(one, 1) for one in quick)))
         self.assertEqual(list(range(1, 80)), sorted(map(int, await values(slow, 79))))
+
+    async def test_equal_watches_that_reach_no_store_each_fail_at_their_own_timeout(self):
+        refusing = self.enterContext(socket.socket())
+        refusing.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{refusing.getsockname()[1]}"
+        kv = await self.enterAsyncContext(kvstore.aio.Client(address, timeout=0.2))
+        run, deadlines = Session.run, []
+
+        async def note_deadline(session, call):
+            deadlines.append(call.deadline)
+            return await run(session, call)
+
+        async def fail():
+            with self.assertRaisesRegex(kvstore.UnavailableError, address):
+                await anext(kv.watch(self.key))
+
+        with mock.patch.object(Session, "run", note_deadline):
+            watches = [asyncio.create_task(fail()) for _ in range(4)]
+            while not deadlines:
+                await asyncio.sleep(0)
+            watches += [asyncio.create_task(fail()) for _ in range(4)]
+            await asyncio.sleep(0)
+            all_began_by = time.monotonic()
+            await asyncio.gather(*watches)
+        self.assertLessEqual(max(deadlines), all_began_by + 0.2)
 
     async def test_a_later_watch_sees_the_writes_before_its_start(self):
         async with aclosing(self.kv.watch(self.key)) as earlier, aclosing(self.kv.watch(self.key)) as later:

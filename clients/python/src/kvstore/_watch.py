@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import math
 import time
 from collections import deque
 from collections.abc import Callable
@@ -30,16 +31,18 @@ class _Feed:
         self.is_busy = False
         self.changed = Signal()
         self.successor: tuple[_Feed, int] | None = None  # Where its watches continue.
+        self.outage = ""  # Why it has failed to get its first cursor.
         self._session, self._process = session, session.process()
         self._subject, self._cursor = subject, cursor
         self._call: Call | None = None
         self._cluster = session.sites.cluster
         self._has_warned = False
 
-    async def read(self, ends: float, has_left: Callable[[], bool]) -> None:
+    async def read(self, ends: float, fails_at: float, has_left: Callable[[], bool]) -> None:
         """Returns with a batch, at the end, or after a failure that another attempt may get past."""
         try:
-            if message := await (self._receive(self._call, ends, has_left) if self._call else self._open(ends)):
+            reading = self._receive(self._call, ends, has_left) if self._call else self._open(ends, fails_at)
+            if message := await reading:
                 self._add(to_batch(message))
         except BaseException as error:
             # A signal's handler can raise after a batch was taken from the stream. The others resume from the cursor.
@@ -61,19 +64,21 @@ class _Feed:
             if call.stream:
                 call.stream.interrupt()
 
-    async def _open(self, ends: float) -> Message | None:
+    async def _open(self, ends: float, fails_at: float) -> Message | None:
         session, start = self._session, (self._subject, self._cursor)
         # A duration that is shorter than a round trip must not look like an outage.
         seconds = min(session.timeout, max(ends - time.monotonic(), 0 if self.count else SILENCE_SECONDS))
-        began = time.monotonic()
+        body = self._subject + b"&" + urlencode({"cursor": self._cursor}).encode()
+        call = session.new_call(WATCH, body, timeout=max(seconds, 0.001))
+        call.deadline = min(call.deadline, fails_at)
         await let_others_join()
-        async with self._process.turn(start, began + seconds):
+        # Half of its time is left for an attempt of its own.
+        async with self._process.turn(start, (time.monotonic() + call.deadline) / 2):
             # A later watch has to see the writes before its start.
             with self._process.lock:
                 if not self._cursor and self._process.feeds.get(start) is self:
                     del self._process.feeds[start]
-            body = self._subject + b"&" + urlencode({"cursor": self._cursor}).encode()
-            call = self._call = session.new_call(WATCH, body, timeout=max(seconds, 0.001))
+            self._call = call
             try:
                 message = await session.run(call)
             except UnavailableError as error:
@@ -88,8 +93,12 @@ class _Feed:
     def _on_outage(self, error: UnavailableError, *, is_over: bool) -> Message | None:
         if self._session.closed.is_set or not self.watch_count:
             return None
-        if not self._cursor or error.kind == "replaced" or (is_over and not self.count):
+        if error.kind == "replaced" or (is_over and not self.count):
             raise error
+        if not self._cursor:
+            # The watches that have waited for this attempt may have no time left to find the cause again.
+            self.outage = self.outage or str(error)
+            raise UnavailableError(self.outage) from None
         if not self._has_warned and not is_over:
             _log.warning("no store serves the watch of %r, retrying: %s", self._subject, error)
         self._has_warned = True
@@ -149,6 +158,7 @@ class Watch:
 
     async def next(self) -> Batch | None:
         """None = the duration has passed, or the watch or its client is closed."""
+        fails_at = math.inf if self._cursor else time.monotonic() + self._session.timeout
         while not (self._is_closed or self._session.closed.is_set):
             check_not_forked(self._process.pid, "watch")
             if self._has_response and self._ends <= time.monotonic():
@@ -161,9 +171,12 @@ class Watch:
                     return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
                 was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
             if not was_busy:
-                await feed.read(self._ends, lambda: self._is_closed)
-            elif not await changed.wait(self._seconds_left()) and not self._has_response:
-                raise UnavailableError("no store served the watch in time")
+                await feed.read(self._ends, fails_at, lambda: self._is_closed)
+                continue
+            # The first reader has the earliest timeout, and the others wait for the cause of its failure.
+            seconds = min(self._seconds_left(), fails_at - time.monotonic() if feed.outage else math.inf)
+            if not await changed.wait(seconds) and not self._has_response:
+                raise UnavailableError(feed.outage or "no store served the watch in time")
         return None
 
     def close(self) -> None:
