@@ -12,6 +12,9 @@ internal readonly record struct Reply(string Outcome, string Text);
 /// <summary>A client with its default settings, in a process that takes calls as lines.</summary>
 internal sealed class Driver : IDisposable
 {
+    /// <summary>No client gives up on a call sooner.</summary>
+    private static readonly TimeSpan TimeoutMin = TimeSpan.FromSeconds(5);
+
     private readonly Process _process;
     private readonly ConcurrentDictionary<string, TaskCompletionSource<Reply>> _open = [];
     private readonly ConcurrentQueue<Task<Reply>> _background = [];
@@ -50,7 +53,8 @@ internal sealed class Driver : IDisposable
         ]);
 
     /// <summary>
-    /// Returns once a store has responded. On a busy machine, a process can take a call's whole timeout to start.
+    /// Returns once a store has responded to the client's first calls, which are concurrent. They may fail only by
+    /// their timeout: on a busy machine, a process can take that long to start.
     /// </summary>
     /// <param name="command">Of <see cref="CommandOf"/>.</param>
     /// <param name="seeds">The client's.</param>
@@ -58,7 +62,14 @@ internal sealed class Driver : IDisposable
     {
         var driver = new Driver(command, seeds);
         await Wait.UntilAsync(async () =>
-            await driver.TryAsync("get", "absent") is { Outcome: "unavailable" } failed ? failed.Text : null);
+        {
+            long began = Stopwatch.GetTimestamp();
+            Reply[] replies = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => driver.TryAsync("get", "absent")));
+            bool isLate = Stopwatch.GetElapsedTime(began) > TimeoutMin;
+            Reply[] failures = [.. replies.Where(static one => one.Outcome is not ("ok" or "denied"))];
+            Assert.All(failures, one => Assert.True(isLate && one.Outcome == "unavailable", $"get has failed: {one}"));
+            return failures is [var first, ..] ? first.Text : null;
+        });
         return driver;
     }
 

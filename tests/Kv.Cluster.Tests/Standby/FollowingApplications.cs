@@ -53,6 +53,7 @@ internal sealed class FollowingApplications(WebApplication service, KvClient kv,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         });
+        Assert.Equal("started", await python.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
         var applications = new FollowingApplications(service, kv, await kv.MirrorAsync("net/"), python);
         applications.Begin();
         return applications;

@@ -1,6 +1,7 @@
 """A Python application with both sites: a worker, a watcher, a lock holder and a writer. It runs until its input ends.
 
-Arguments: the seeds, the CA file and the token file of each site. It prints what it has seen as JSON.
+Arguments: the seeds, the CA file and the token file of each site. It prints a line once it watches and holds its
+lock, and at the end what it has seen as JSON.
 """
 
 import asyncio
@@ -43,6 +44,7 @@ async def handle(job: Job) -> None:
 
 async def watch(kv: kvstore.aio.Client) -> None:
     async for batch in kv.watch("py/"):
+        seen["batches"] += 1
         for change in batch.changes:
             if change.kind == "put":
                 mirror[change.key] = change.value
@@ -73,6 +75,10 @@ async def main(arguments: list[str]) -> None:
         writer = asyncio.create_task(write(kv, queue))
         work = (queue.run_worker(handle, WorkerOptions(claim_ttl=10)), watch(kv), hold(kv))
         others = [asyncio.create_task(one) for one in work]
+        while not (seen["batches"] and seen["locks"]):
+            for ended in (await asyncio.wait(others, timeout=0.05))[0]:
+                ended.result()
+        print("started", flush=True)
         await asyncio.to_thread(sys.stdin.read)
         seen["ended"] = 1
         await writer

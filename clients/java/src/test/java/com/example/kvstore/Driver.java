@@ -177,15 +177,18 @@ final class Driver {
                 tx.put(words.get(1), "");
               });
       case "unlock" -> locks.get(words.get(0)).close();
-      case "work" ->
-          kv.startWorker(
-              words.get(0),
-              new WorkerOptions().claimTtl(seconds(words.get(1))),
-              job -> {
-                write("event", job.id(), job.attempt());
-                Thread.sleep(seconds(job.payload()).toMillis());
-                job.complete(tx -> tx.add("done/" + job.id(), 1));
-              });
+      case "work" -> {
+        kv.startWorker(
+            words.get(0),
+            new WorkerOptions().claimTtl(seconds(words.get(1))),
+            job -> {
+              write("event", job.id(), job.attempt());
+              Thread.sleep(seconds(job.payload()).toMillis());
+              job.complete(tx -> tx.add("done/" + job.id(), 1));
+            });
+        // The worker runs until the process ends, so the call has no response.
+        new CompletableFuture<>().join();
+      }
       default -> throw new IllegalArgumentException(op);
     }
   }
