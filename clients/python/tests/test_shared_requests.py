@@ -293,10 +293,17 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(list(range(1, 80)), sorted(map(int, await values(slow, 79))))
 
     async def test_equal_watches_that_reach_no_store_each_fail_at_their_own_timeout(self):
+        await self.check_watches_fail_within(0.2, timeout=0.2)
+
+    async def test_equal_watches_that_reach_no_store_each_fail_at_their_own_duration(self):
+        with mock.patch("kvstore._watch.SILENCE_SECONDS", 0.2):
+            await self.check_watches_fail_within(0.2, timeout=PATIENCE, duration=0.2)
+
+    async def check_watches_fail_within(self, seconds, timeout, **options):
+        """It judges the deadlines of their calls, which do not depend on the machine's speed."""
         refusing = self.enterContext(socket.socket())
         refusing.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{refusing.getsockname()[1]}"
-        kv = await self.enterAsyncContext(kvstore.aio.Client(address, timeout=0.2))
+        kv = await self.enterAsyncContext(kvstore.aio.Client(f"127.0.0.1:{refusing.getsockname()[1]}", timeout=timeout))
         run, deadlines = Session.run, []
 
         async def note_deadline(session, call):
@@ -304,18 +311,18 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             return await run(session, call)
 
         async def fail():
-            with self.assertRaisesRegex(kvstore.UnavailableError, address):
-                await anext(kv.watch(self.key))
+            with self.assertRaises(kvstore.UnavailableError):
+                await anext(kv.watch(self.key, **options))
 
         with mock.patch.object(Session, "run", note_deadline):
-            watches = [asyncio.create_task(fail()) for _ in range(4)]
-            while not deadlines:
+            watches = [asyncio.create_task(fail()) for _ in range(20)]
+            while not (deadlines or watches[0].done()):
                 await asyncio.sleep(0)
-            watches += [asyncio.create_task(fail()) for _ in range(4)]
+            watches += [asyncio.create_task(fail()) for _ in range(20)]
             await asyncio.sleep(0)
             all_began_by = time.monotonic()
             await asyncio.gather(*watches)
-        self.assertLessEqual(max(deadlines), all_began_by + 0.2)
+        self.assertEqual([], [deadline for deadline in deadlines if deadline > all_began_by + seconds])
 
     async def test_a_later_watch_sees_the_writes_before_its_start(self):
         async with aclosing(self.kv.watch(self.key)) as earlier, aclosing(self.kv.watch(self.key)) as later:

@@ -71,6 +71,9 @@ class Call:
     def byte_count(self) -> int:
         return len(self.body) + len(self.raw)
 
+    def describe_failures(self) -> str:
+        return "; ".join(f"{name}: {reason}" for name, reason in self.reasons.items())
+
 
 @dataclass(eq=False, slots=True)
 class _Attempt:

@@ -99,8 +99,7 @@ class Session:
             failure, count = self._judge(call, call.outcome, cluster), count + 1
             if not await self._prepare_retry(call, failure, cluster, count):
                 break
-        reasons = "; ".join(f"{name}: {reason}" for name, reason in call.reasons.items())
-        reasons = "the client is closed" if self.closed.is_set else reasons
+        reasons = "the client is closed" if self.closed.is_set else call.describe_failures()
         if call.is_in_doubt:
             raise InDoubtError(f"the write may have taken effect: {reasons}")
         if failure and failure.is_denial and cluster:

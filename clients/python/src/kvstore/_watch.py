@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-import math
 import time
 from collections import deque
 from collections.abc import Callable
@@ -19,6 +18,9 @@ from ._waiting import Signal, back_off, let_others_join
 # A watch that falls further behind the others of its stream gets one of its own.
 _BATCHES_MAX = 64
 
+# A watch waits so much longer for the reader of its stream, whose time ends with its own, to report the cause.
+_REPORT_SECONDS = 0.1
+
 _log = logging.getLogger("kvstore")
 
 
@@ -31,18 +33,17 @@ class _Feed:
         self.is_busy = False
         self.changed = Signal()
         self.successor: tuple[_Feed, int] | None = None  # Where its watches continue.
-        self.outage = ""  # Why it has failed to get its first cursor.
+        self.outage = ""  # Why it has first failed to open its stream.
         self._session, self._process = session, session.process()
         self._subject, self._cursor = subject, cursor
         self._call: Call | None = None
         self._cluster = session.sites.cluster
         self._has_warned = False
 
-    async def read(self, ends: float, fails_at: float, has_left: Callable[[], bool]) -> None:
+    async def read(self, ends: float, has_left: Callable[[], bool]) -> None:
         """Returns with a batch, at the end, or after a failure that another attempt may get past."""
         try:
-            reading = self._receive(self._call, ends, has_left) if self._call else self._open(ends, fails_at)
-            if message := await reading:
+            if message := await (self._receive(self._call, ends, has_left) if self._call else self._open(ends)):
                 self._add(to_batch(message))
         except BaseException as error:
             # A signal's handler can raise after a batch was taken from the stream. The others resume from the cursor.
@@ -64,25 +65,23 @@ class _Feed:
             if call.stream:
                 call.stream.interrupt()
 
-    async def _open(self, ends: float, fails_at: float) -> Message | None:
+    async def _open(self, ends: float) -> Message | None:
         session, start = self._session, (self._subject, self._cursor)
-        # A duration that is shorter than a round trip must not look like an outage.
-        seconds = min(session.timeout, max(ends - time.monotonic(), 0 if self.count else SILENCE_SECONDS))
-        body = self._subject + b"&" + urlencode({"cursor": self._cursor}).encode()
-        call = session.new_call(WATCH, body, timeout=max(seconds, 0.001))
-        call.deadline = min(call.deadline, fails_at)
+        deadline = min(ends, time.monotonic() + session.timeout)
         await let_others_join()
-        # Half of its time is left for an attempt of its own.
-        async with self._process.turn(start, (time.monotonic() + call.deadline) / 2):
+        # Half of the time is left for an attempt of its own.
+        async with self._process.turn(start, (time.monotonic() + deadline) / 2):
             # A later watch has to see the writes before its start.
             with self._process.lock:
                 if not self._cursor and self._process.feeds.get(start) is self:
                     del self._process.feeds[start]
-            self._call = call
+            body = self._subject + b"&" + urlencode({"cursor": self._cursor}).encode()
+            call = session.new_call(WATCH, body, timeout=max(deadline - time.monotonic(), 0.001))
+            call.deadline, self._call = deadline, call
             try:
                 message = await session.run(call)
             except UnavailableError as error:
-                return self._on_outage(error, is_over=time.monotonic() >= ends)
+                return self._on_outage(call, error, is_over=time.monotonic() >= ends)
             finally:
                 self._call = call if call.stream and self._call else None
         if self._has_warned:
@@ -90,15 +89,13 @@ class _Feed:
         self._cluster, self._has_warned = session.sites.cluster, False
         return message
 
-    def _on_outage(self, error: UnavailableError, *, is_over: bool) -> Message | None:
+    def _on_outage(self, call: Call, error: UnavailableError, *, is_over: bool) -> Message | None:
         if self._session.closed.is_set or not self.watch_count:
             return None
-        if error.kind == "replaced" or (is_over and not self.count):
+        if error.kind == "replaced" or (error.kind and not self._cursor):
             raise error
-        if not self._cursor:
-            # The watches that have waited for this attempt may have no time left to find the cause again.
-            self.outage = self.outage or str(error)
-            raise UnavailableError(self.outage) from None
+        # A later attempt may be too short to find the cause.
+        self.outage = self.outage or (str(error) if error.kind else call.describe_failures())
         if not self._has_warned and not is_over:
             _log.warning("no store serves the watch of %r, retrying: %s", self._subject, error)
         self._has_warned = True
@@ -158,10 +155,11 @@ class Watch:
 
     async def next(self) -> Batch | None:
         """None = the duration has passed, or the watch or its client is closed."""
-        fails_at = math.inf if self._cursor else time.monotonic() + self._session.timeout
+        ends = self._ends if self._has_response else self._first_batch_deadline()
         while not (self._is_closed or self._session.closed.is_set):
             check_not_forked(self._process.pid, "watch")
-            if self._has_response and self._ends <= time.monotonic():
+            is_over = ends <= time.monotonic()
+            if is_over and self._has_response:
                 break
             with self._process.lock:
                 feed = self._find_feed()
@@ -169,14 +167,13 @@ class Watch:
                     batch = feed.batches[self._position - feed.count]
                     self._position, self._cursor, self._has_response = self._position + 1, batch.cursor, True
                     return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
+                if is_over:
+                    raise UnavailableError(f"no store served the watch in time: {feed.outage or 'no response'}")
                 was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
-            if not was_busy:
-                await feed.read(self._ends, fails_at, lambda: self._is_closed)
-                continue
-            # The first reader has the earliest timeout, and the others wait for the cause of its failure.
-            seconds = min(self._seconds_left(), fails_at - time.monotonic() if feed.outage else math.inf)
-            if not await changed.wait(seconds) and not self._has_response:
-                raise UnavailableError(feed.outage or "no store served the watch in time")
+            if was_busy:
+                await changed.wait(ends - time.monotonic() + (0 if self._has_response else _REPORT_SECONDS))
+            else:
+                await feed.read(ends, lambda: self._is_closed)
         return None
 
     def close(self) -> None:
@@ -184,9 +181,11 @@ class Watch:
         self._is_closed = True
         self._leave()
 
-    def _seconds_left(self) -> float:
-        left = self._ends - time.monotonic()
-        return left if self._has_response else max(left, 2 * SILENCE_SECONDS)
+    def _first_batch_deadline(self) -> float:
+        """A duration that is shorter than a round trip must not look like an outage."""
+        now = time.monotonic()
+        ends = max(self._ends, now + SILENCE_SECONDS)
+        return ends if self._cursor else min(ends, now + self._session.timeout)
 
     def _find_feed(self) -> _Feed:
         while (feed := self._feed) and feed.successor and self._position == feed.count:
