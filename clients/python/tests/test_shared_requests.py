@@ -324,6 +324,24 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             await asyncio.gather(*watches)
         self.assertEqual([], [deadline for deadline in deadlines if deadline > all_began_by + seconds])
 
+    async def test_equal_watches_share_a_denial_that_has_lasted_until_their_timeout(self):
+        kv = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
+        skipped = []
+
+        async def deny(_session, _call):
+            skipped.append(2 * PATIENCE)
+            raise kvstore.AccessDeniedError("the token file is missing")
+
+        clock = mock.Mock(monotonic=lambda: time.monotonic() + sum(skipped))
+        with mock.patch.object(Session, "run", deny), mock.patch("kvstore._watch.time", clock):
+            errors = await asyncio.gather(*(anext(kv.watch(self.key)) for _ in range(3)), return_exceptions=True)
+        self.assertEqual([kvstore.AccessDeniedError] * 3, [type(error) for error in errors])
+
+    def test_a_new_watch_raises_the_error_of_its_token_function(self):
+        token = mock.Mock(side_effect=kvstore.UnavailableError("the vault is closed"))
+        with kvstore.Client(SEEDS, timeout=PATIENCE, token=token) as kv:
+            self.assertRaisesRegex(kvstore.UnavailableError, "vault", next, kv.watch(self.key))
+
     async def test_a_later_watch_sees_the_writes_before_its_start(self):
         async with aclosing(self.kv.watch(self.key)) as earlier, aclosing(self.kv.watch(self.key)) as later:
             await anext(earlier)

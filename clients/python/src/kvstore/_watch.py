@@ -1,13 +1,14 @@
 """Watches, which resume from their cursor after a failure. Equal watches share one stream."""
 
 import asyncio
+import copy
 import logging
 import time
 from collections import deque
 from collections.abc import Callable
 from urllib.parse import urlencode
 
-from ._errors import UnavailableError
+from ._errors import AccessDeniedError, KvError, UnavailableError
 from ._exchange import SILENCE_SECONDS, WATCH, Call
 from ._http import Message, wait_for
 from ._process import check_not_forked
@@ -24,6 +25,10 @@ _REPORT_SECONDS = 0.1
 _log = logging.getLogger("kvstore")
 
 
+def _no_store(cause: str) -> UnavailableError:
+    return UnavailableError(f"no store served the watch in time: {cause}")
+
+
 class _Feed:
     """One stream. Whichever of its watches needs the next batch reads it for all."""
 
@@ -33,7 +38,7 @@ class _Feed:
         self.is_busy = False
         self.changed = Signal()
         self.successor: tuple[_Feed, int] | None = None  # Where its watches continue.
-        self.outage = ""  # Why it has first failed to open its stream.
+        self.failure: KvError | None = None  # What a watch raises if it gets no first batch.
         self._session, self._process = session, session.process()
         self._subject, self._cursor = subject, cursor
         self._call: Call | None = None
@@ -80,6 +85,9 @@ class _Feed:
             call.deadline, self._call = deadline, call
             try:
                 message = await session.run(call)
+            except AccessDeniedError as error:
+                self.failure = error
+                raise
             except UnavailableError as error:
                 return self._on_outage(call, error, is_over=time.monotonic() >= ends)
             finally:
@@ -92,10 +100,11 @@ class _Feed:
     def _on_outage(self, call: Call, error: UnavailableError, *, is_over: bool) -> Message | None:
         if self._session.closed.is_set or not self.watch_count:
             return None
-        if error.kind == "replaced" or (error.kind and not self._cursor):
+        # A last, short attempt may not find the cause again.
+        if call.reasons and (call.timeout > _REPORT_SECONDS or not self.failure):
+            self.failure = _no_store(call.describe_failures())
+        if error.kind == "replaced" or (not self._cursor and time.monotonic() < call.deadline):
             raise error
-        # A later attempt may be too short to find the cause.
-        self.outage = self.outage or (str(error) if error.kind else call.describe_failures())
         if not self._has_warned and not is_over:
             _log.warning("no store serves the watch of %r, retrying: %s", self._subject, error)
         self._has_warned = True
@@ -168,7 +177,7 @@ class Watch:
                     self._position, self._cursor, self._has_response = self._position + 1, batch.cursor, True
                     return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
                 if is_over:
-                    raise UnavailableError(f"no store served the watch in time: {feed.outage or 'no response'}")
+                    raise copy.copy(feed.failure) or _no_store("no response")
                 was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
             if was_busy:
                 await changed.wait(ends - time.monotonic() + (0 if self._has_response else _REPORT_SECONDS))
