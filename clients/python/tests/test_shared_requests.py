@@ -324,18 +324,12 @@ class SharedRequestTests(unittest.IsolatedAsyncioTestCase):
             await asyncio.gather(*watches)
         self.assertEqual([], [deadline for deadline in deadlines if deadline > all_began_by + seconds])
 
-    async def test_equal_watches_share_a_denial_that_has_lasted_until_their_timeout(self):
-        kv = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
-        skipped = []
-
-        async def deny(_session, _call):
-            skipped.append(2 * PATIENCE)
-            raise kvstore.AccessDeniedError("the token file is missing")
-
-        clock = mock.Mock(monotonic=lambda: time.monotonic() + sum(skipped))
-        with mock.patch.object(Session, "run", deny), mock.patch("kvstore._watch.time", clock):
-            errors = await asyncio.gather(*(anext(kv.watch(self.key)) for _ in range(3)), return_exceptions=True)
+    async def test_equal_watches_share_one_denial(self):
+        denial = mock.AsyncMock(side_effect=kvstore.AccessDeniedError("the token file is missing"))
+        with mock.patch.object(Session, "run", denial):
+            errors = await asyncio.gather(*(anext(self.kv.watch(self.key)) for _ in range(3)), return_exceptions=True)
         self.assertEqual([kvstore.AccessDeniedError] * 3, [type(error) for error in errors])
+        self.assertEqual(1, denial.call_count)
 
     def test_a_new_watch_raises_the_error_of_its_token_function(self):
         token = mock.Mock(side_effect=kvstore.UnavailableError("the vault is closed"))

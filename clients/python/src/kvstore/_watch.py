@@ -38,7 +38,7 @@ class _Feed:
         self.is_busy = False
         self.changed = Signal()
         self.successor: tuple[_Feed, int] | None = None  # Where its watches continue.
-        self.failure: KvError | None = None  # What a watch raises if it gets no first batch.
+        self.failure: KvError | None = None  # Why it has last failed to open its stream.
         self._session, self._process = session, session.process()
         self._subject, self._cursor = subject, cursor
         self._call: Call | None = None
@@ -178,9 +178,11 @@ class Watch:
                     return Batch(batch.changes.copy(), batch.cursor, batch.is_current, batch.is_folded)
                 if is_over:
                     raise copy.copy(feed.failure) or _no_store("no response")
-                was_busy, feed.is_busy, changed = feed.is_busy, True, feed.changed
+                was_busy, feed.is_busy, changed, earlier_failure = feed.is_busy, True, feed.changed, feed.failure
             if was_busy:
                 await changed.wait(ends - time.monotonic() + (0 if self._has_response else _REPORT_SECONDS))
+                if isinstance(feed.failure, AccessDeniedError) and feed.failure is not earlier_failure:
+                    raise copy.copy(feed.failure)
             else:
                 await feed.read(ends, lambda: self._is_closed)
         return None
