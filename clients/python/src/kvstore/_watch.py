@@ -19,7 +19,8 @@ from ._waiting import Signal, back_off, let_others_join
 # A watch that falls further behind the others of its stream gets one of its own.
 _BATCHES_MAX = 64
 
-# A watch waits so much longer for the reader of its stream, whose time ends with its own, to report the cause.
+# Watches that start together time out together. One reads the stream for all, and the others wait this much longer
+# to learn why it has failed.
 _REPORT_SECONDS = 0.1
 
 _log = logging.getLogger("kvstore")
@@ -74,7 +75,7 @@ class _Feed:
         session, start = self._session, (self._subject, self._cursor)
         deadline = min(ends, time.monotonic() + session.timeout)
         await let_others_join()
-        # Half of the time is left for an attempt of its own.
+        # It waits for an equal stream to open for at most half of its time, and keeps the rest for its own attempt.
         async with self._process.turn(start, (time.monotonic() + deadline) / 2):
             # A later watch has to see the writes before its start.
             with self._process.lock:
@@ -100,7 +101,7 @@ class _Feed:
     def _on_outage(self, call: Call, error: UnavailableError, *, is_over: bool) -> Message | None:
         if self._session.closed.is_set or not self.watch_count:
             return None
-        # A last, short attempt may not find the cause again.
+        # A very short attempt only times out, which must not replace the cause that an earlier one has found.
         if call.reasons and (call.timeout > _REPORT_SECONDS or not self.failure):
             self.failure = _no_store(call.describe_failures())
         if error.kind == "replaced" or (not self._cursor and time.monotonic() < call.deadline):
