@@ -15,12 +15,10 @@ public static class MetaRescue
     private const byte LastKind = (byte)'Z';
     private const byte Applied = (byte)'A';
     private const byte Outcomes = (byte)'O';
+    private const char Incarnations = 'L';
 
-    /// <summary>
-    /// Kinds of rows that a store can do without: what it has heard of others and hears again, and lives that nobody
-    /// asks for any more.
-    /// </summary>
-    private static ReadOnlySpan<byte> Spare => "KLSVX"u8;
+    /// <summary>Kinds of rows that a store can do without, since it hears them from the others again.</summary>
+    private static ReadOnlySpan<byte> Spare => "KSVX"u8;
 
     /// <summary>
     /// Looks through what every start needs, and mends it if it must. Returns what was lost, for people; null = nothing
@@ -59,6 +57,13 @@ public static class MetaRescue
             {
                 lostKinds.Add((char)kind);
             }
+        }
+
+        // Without all its incarnations, a store cannot tell itself from an older copy (Life law). A region's only copy
+        // has to serve all the same.
+        if (regions.Exists(static one => one.Life == PeerLife.Live && DataDamage.IsOnlyCopy(one.Descriptor)))
+        {
+            lostKinds.Remove(Incarnations);
         }
 
         // It throws when that very row is damaged: then nobody may guess.
