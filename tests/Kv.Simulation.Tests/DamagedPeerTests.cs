@@ -1,3 +1,6 @@
+using Kv.Simulation.Faults;
+using Kv.Simulation.Lines;
+
 namespace Kv.Simulation.Tests;
 
 /// <summary>
@@ -28,5 +31,28 @@ public sealed class DamagedPeerTests
             Assert.True(report.Problems.Count == 0, $"seed {seed}: {string.Join("; ", report.Problems)}");
             Assert.True(report.Acknowledged > 100, $"{report.Acknowledged} writes");
         }
+    }
+
+    /// <summary>Drawn worlds seldom have this fault, and it strikes one kind of row at a time.</summary>
+    [Fact]
+    [Sweep]
+    public void Store_WhoseMetaRots_LosesNoWriteAndBreaksNoPromise()
+    {
+        SimReport[] reports =
+        [
+            .. Enumerable.Range(50, 20).AsParallel().Select(static seed => new SimCluster(
+                SimOptions.Draw((ulong)seed, stores: 5, regions: 3, faultSeconds: 12) with
+                {
+                    PeersPerRegion = 0,
+                    RegionChangeMs = 0,
+                    Faults = new SortedSet<FaultKind> { FaultKind.BitRot, FaultKind.PowerCut },
+                    FaultIntervalMs = 1_000,
+                    Sickness = Sickness.None,
+                }).Run()),
+        ];
+
+        Assert.Empty(reports.SelectMany(static one => one.Problems.Take(1).Select(text => $"{one.Seed}: {text}")));
+        string[] faults = [.. reports.SelectMany(static report => report.FaultsDone)];
+        Assert.All("ALOR", kind => Assert.Contains(faults, fault => fault.Contains($"meta rows of kind {kind}")));
     }
 }

@@ -32,6 +32,7 @@ public sealed class FeatureTests
         [
             "tenant write over quota", "quota reached and released", "tenant count Ok", "tenant listing Ok",
             "queue job Completed", "read-only Ok", "admin Explain Ok", "rejections at a user's limit", "sizes measured",
+            "region shown", "mistake named",
         ];
         Assert.Empty(report.Problems);
         Assert.All(expected, name => Assert.InRange(report.ByKind.GetValueOrDefault(name), 1, long.MaxValue));

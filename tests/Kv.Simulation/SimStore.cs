@@ -21,9 +21,11 @@ using Kv.Store.Access;
 using Kv.Store.Lives;
 using Kv.Store.Loop;
 using Kv.Store.Meta;
+using Kv.Store.Offline;
 using Kv.Store.Regions;
 using Kv.Store.Requests;
 using Kv.Store.Sharing;
+using Kv.Store.Timing;
 using Kv.Testing.Files;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -80,6 +82,7 @@ public sealed class SimStore
     private LocalStore? _store;
     private SimProcess? _process;
     private ReadStateCheck? _reads;
+    private TraceCheck? _traces;
     private PlacementDriver? _driver;
     private AdvisoryFailures? _failures;
     private MemoryEngine? _engine;
@@ -198,6 +201,8 @@ public sealed class SimStore
         using MemoryEngine engine = MemoryEngine.Open(_engineDisk);
         using IEngineBatch batch = engine.NewBatch();
         StoreMeta.AddBirths(batch, regions.Where(region => region.PeerOn(Id) is not null), Program);
+        var identity = new IdentityRecord { ClusterId = _cluster.Value, StoreId = Info.Id };
+        batch.Put(ColumnFamily.Meta, "I"u8, identity.ToByteArray());
         engine.Write(batch, sync: true);
     }
 
@@ -243,9 +248,11 @@ public sealed class SimStore
         RelieveEngine();
         MemoryEngine engine = DrawShortcuts().OpenEngine(_engineDisk);
         _engine = engine;
+        MetaRescue.Run(engine);
         SharedLog log = RaftLogFolder.Open(
             _files, "log", _options.Log with { LogId = Info.Id + ((ulong)Life << 32) }, engine, Id, _logger);
         _log = log;
+        _traces = new TraceCheck(Id, log, Clock, Problem);
         var listener = new Listener(this);
         var ender = new StoreEnder(
             this, [.. _founders.Select(static founder => founder.ClientAddress)], Clock, _random, _network);
@@ -269,18 +276,13 @@ public sealed class SimStore
             Logger = _logger,
             Advisory = _failures?.WorkOn(Clock) ?? AdvisoryWork.Strict,
             SystemListener = listener,
+            OnTracedAppend = _traces.OnAppended,
             OnReadiness = _options.ChecksReadiness ? why => WhyNotReady = why : null,
             WaitsForPlacement = true,
             FreeBytes = Volume is null ? null : () => Volume.FreeBytes(engine),
             TransactionLeft = ender.Pump.EndTransaction,
         };
-        if (context.Protocol.Current > Program)
-        {
-            Problem($"store {Id} supports protocol {Program}, and its data needs {context.Protocol.Current}");
-        }
-
-        LocalStore store = LocalStore.Open(context);
-        CheckOpened(engine, log);
+        LocalStore store = OpenChecked(context, engine, log);
         foreach (StoreInfo founder in _founders)
         {
             store.LearnStore(founder);
@@ -305,8 +307,20 @@ public sealed class SimStore
         AddPumps(store, context.Advisory.NewLoop(_driver, _driver.Reset), ender);
     }
 
-    private void CheckOpened(MemoryEngine engine, SharedLog log)
+    private LocalStore OpenChecked(StoreContext context, MemoryEngine engine, SharedLog log)
     {
+        if (context.Protocol.Current > Program)
+        {
+            Problem($"store {Id} supports protocol {Program}, and its data needs {context.Protocol.Current}");
+        }
+
+        var inspected = OfflineStore.Read(engine, log, _files, context.SnapshotFolder);
+        LocalStore store = LocalStore.Open(context);
+        if (InspectionCheck.WhyWrong(inspected, store, _wasHarmed) is { } wrong)
+        {
+            Problem($"store {Id}: {wrong}");
+        }
+
         if (!_wasHarmed && FalseDamageCheck.WhatWasFound(engine) is { } found)
         {
             Problem($"nothing has harmed the folder of store {Id}, and {found}");
@@ -316,6 +330,8 @@ public sealed class SimStore
         {
             Promises.Check(Id, log, LivePeers(engine), Problem);
         }
+
+        return store;
     }
 
     /// <summary>
@@ -485,12 +501,12 @@ public sealed class SimStore
     }
 
     /// <summary>
-    /// While it is down a bit of its log rots, one that the log must miss. Null when there is none; else where it is.
+    /// While it is down, a table of meta rots, or a bit that the log must miss. Returns what; null = there is none.
     /// </summary>
-    public string? RotLogBit()
+    public string? Rot(bool inMeta)
     {
         Invariant.Require(!IsUp);
-        string? place = BitRot.Flip(_files, "log", _random);
+        string? place = inMeta ? MetaRot.Strike(_engineDisk, _random) : BitRot.Flip(_files, "log", _random);
         _wasHarmed |= place is not null;
         return place;
     }
@@ -688,7 +704,12 @@ public sealed class SimStore
         Action<Response>? check = Access?.CheckSecrets(policy, token) + _reads!.OnRequest(request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
-        var sink = new Sink(checkRights, _callers[token].Filter + check + answer, Preempter) { Memory = memory };
+        RequestTimes? times = _traces!.Begin(request, out Action<Response>? checkTimes);
+        var sink = new Sink(checkRights + checkTimes, _callers[token].Filter + check + answer, Preempter)
+        {
+            Memory = memory,
+            Times = times,
+        };
         _process!.Run("request", () =>
         {
             _callers[token].Submit(_store.Door, request, sink);
@@ -788,14 +809,16 @@ public sealed class SimStore
         _pumps.Clear();
     }
 
-    private sealed class Sink(Action<Response>? checkRights, Action<Response> answer, Preempter preempter)
+    private sealed class Sink(Action<Response>? checkAtOnce, Action<Response> answer, Preempter preempter)
         : IResponseSink
     {
         public RequestMemory? Memory { get; init; }
 
+        public RequestTimes? Times { get; init; }
+
         public void OnResponse(Response response)
         {
-            checkRights?.Invoke(response);
+            checkAtOnce?.Invoke(response);
             Preemption.At("response.before");
             byte[] bytes = (Memory?.End(response) ?? response).ToByteArray();
             preempter.RunWhole(() => answer(Response.Parser.ParseFrom(bytes)));

@@ -191,7 +191,7 @@ public sealed partial class FaultDriver
         FaultKind.EngineSyncError => FailDisk(fault, new SimDiskFault(SimDiskFault.EngineSync, "EIO", AtStart: false)),
         FaultKind.ReadErrorAtStart => FailAtStart(fault),
         FaultKind.LeaderTransfer => Transfer(fault),
-        FaultKind.LogBitRot => Rot(fault),
+        FaultKind.BitRot => Rot(fault),
         FaultKind.LoopStall => Stall(fault),
         FaultKind.SlowEngine or FaultKind.StalledEngine => BurdenEngine(fault),
         FaultKind.RestartBehindCut => RestartBehindCut(fault),
@@ -267,7 +267,7 @@ public sealed partial class FaultDriver
     }
 
     /// <summary>
-    /// A log rots while its store is down. The store must notice: none of its peers votes again, and all are replaced.
+    /// A log or meta rots while its store is down. The store must notice: no peer that has lost a promise votes again.
     /// </summary>
     private bool Rot(PlannedFault fault)
     {
@@ -278,13 +278,13 @@ public sealed partial class FaultDriver
         }
 
         store.End(LifeEnd.ProcessKill);
-        if (store.RotLogBit() is not { } bit)
+        if (store.Rot(inMeta: fault.VictimB % 2 == 1) is not { } place)
         {
             ReturnAfter(store, fault.LengthMs);
             return true;
         }
 
-        Note($"{bit} of store {store.Id} rots");
+        Note($"{place} of store {store.Id} rots");
         _rotten.Add(store.Id);
         TryStart(store);
         return true;

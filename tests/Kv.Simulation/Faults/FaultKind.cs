@@ -50,7 +50,7 @@ public enum FaultKind
     StuckDisk,
     LeaderTransfer,
     TransferStorm,
-    LogBitRot,
+    BitRot,
     LoopStall,
     RestartBehindCut,
     StopInRound,

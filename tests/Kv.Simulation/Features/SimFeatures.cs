@@ -20,6 +20,8 @@ internal sealed class SimFeatures
     private readonly SimMaintenance _maintenance;
     private readonly SimSettings _settings;
     private readonly SimInspector _inspector;
+    private readonly SimMonitor _monitor;
+    private readonly SimMistakes _mistakes;
     private readonly List<Task> _administrators = [];
     private readonly List<Task> _callers = [];
     private bool _isHealed;
@@ -45,6 +47,8 @@ internal sealed class SimFeatures
         _maintenance = new SimMaintenance(new FeatureClient("ann", options, events, random, network), _tasks, Windows);
         _settings = new SimSettings(world, cluster, placement, _tasks);
         _inspector = new SimInspector(world, cluster, placement, _tasks);
+        _monitor = new SimMonitor(stores, _tasks);
+        _mistakes = new SimMistakes(stores, world.Store.Limits, _tasks);
     }
 
     public WriteWindows Windows { get; }
@@ -60,6 +64,8 @@ internal sealed class SimFeatures
         Administer(_options.HasMaintenance, 20_000, _maintenance.RunOnceAsync);
         Administer(_options.ChangesSettings, 3_000, _settings.ChangeOneAsync);
         Administer(_options.ChangesSettings, 2_000, _inspector.InspectAsync);
+        Administer(isUsed: true, 2_000, _monitor.LookAsync);
+        Administer(isUsed: true, 4_000, _mistakes.SendOneAsync);
         Call(isUsed: true, 700, _tenant.WriteAsync);
         Call(isUsed: true, 700, _tenant.WriteAsync);
         Call(_options.HasListings, 1_000, _tenant.ReadAsync);
