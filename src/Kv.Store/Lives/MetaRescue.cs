@@ -15,7 +15,7 @@ public static class MetaRescue
     private const byte LastKind = (byte)'Z';
     private const byte Applied = (byte)'A';
     private const byte Outcomes = (byte)'O';
-    private const char Incarnations = 'L';
+    private const byte Incarnations = (byte)'L';
 
     /// <summary>Kinds of rows that a store can do without, since it hears them from the others again.</summary>
     private static ReadOnlySpan<byte> Spare => "KSVX"u8;
@@ -45,6 +45,12 @@ public static class MetaRescue
                 continue;
             }
 
+            if (kind == Incarnations && !rows.IsWhole)
+            {
+                // A gap would make the directory look like an older copy. Its history begins anew instead (Life law).
+                continue;
+            }
+
             rows.AddTo(batch);
             if (kind == (byte)'R')
             {
@@ -57,13 +63,6 @@ public static class MetaRescue
             {
                 lostKinds.Add((char)kind);
             }
-        }
-
-        // Without all its incarnations, a store cannot tell itself from an older copy (Life law). A region's only copy
-        // has to serve all the same.
-        if (regions.Exists(static one => one.Life == PeerLife.Live && DataDamage.IsOnlyCopy(one.Descriptor)))
-        {
-            lostKinds.Remove(Incarnations);
         }
 
         // It throws when that very row is damaged: then nobody may guess.

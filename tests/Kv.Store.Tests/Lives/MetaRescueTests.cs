@@ -54,31 +54,18 @@ public sealed class MetaRescueTests
     }
 
     [Fact]
-    public void Incarnation_ThatOthersRemember_IsCorrupt_PeersAreQuarantinedAndTheStoreRuns()
+    public void Incarnation_ThatAnotherStoreRemembers_IsCorrupt_TheStoreKeepsItsVote()
     {
-        using var group = new StoreGroup(3);
-        group[3].Kill();
-        group[3].Start();
+        using var group = new StoreGroup(2);
+        group[2].Kill();
+        group[2].Start();
         Fill(group);
 
-        string? told = DamageAndRescue(group, 3, MetaKeys.Life(new Incarnation(2)), [(byte)'L', 0xff]);
+        DamageAndRescue(group, 2, MetaKeys.Life(new Incarnation(2)), [(byte)'L', 0xff]);
         group.Pass(2_000);
 
-        Assert.Null(group[3].Failure);
-        Assert.Contains("was corrupt (L)", told, StringComparison.Ordinal);
-        Assert.Contains(2UL, Stopped(group, 3).Keys);
-    }
-
-    [Fact]
-    public void Incarnations_AreCorruptOnAStoreAlone_ItServesItsKeys()
-    {
-        using var group = new StoreGroup(1);
-        Fill(group);
-
-        DamageAndRescue(group, 1, MetaKeys.LivesStart, [(byte)'L', 0xff]);
-
-        group.AwaitLeader();
-        Assert.Equal("v3", ReadA(group, "a3"));
+        Assert.Null(group[2].Failure);
+        Assert.Empty(Stopped(group, 2));
     }
 
     /// <summary>A compaction finds such a table, and would end the store again after every start.</summary>
