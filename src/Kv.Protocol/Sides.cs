@@ -20,9 +20,9 @@ public static class Sides
     public static bool HasLost(Side? side, ulong store) =>
         side?.Recoveries.Any(recovery => recovery.LostStores.Contains(store)) == true;
 
-    /// <summary>The opponent that keeps the side from accepting writes; null = there is none.</summary>
+    /// <summary>An opponent that keeps the side from accepting writes, a chosen one first; null = none.</summary>
     public static Opponent? FindUndecided(Side? side) =>
-        side?.Opponents.FirstOrDefault(static opponent => opponent.ChoiceCount == 0);
+        side?.Opponents.Where(static opponent => opponent.ChoiceCount == 0).MaxBy(IsChosen);
 
     /// <summary>An opponent that accepts writes as this side does; null = there is none.</summary>
     public static Opponent? FindChosenToo(Side? side) =>

@@ -41,6 +41,18 @@ public sealed class SidesTests
         Assert.Equal("c", Sides.FindUndecided(Sides.WithOpponent(chosen, Of("3/12"), "c"))?.ClientAddress);
     }
 
+    [Theory]
+    [InlineData("2/13", "3/12")]
+    [InlineData("3/12", "2/13")]
+    public void Side_WithTwoOpponents_FindsTheChosenOne(string chosen, string other)
+    {
+        Side own = Sides.WithOpponent(Of("1/23"), Of(other), "other");
+
+        own = Sides.WithOpponent(own, Sides.Chosen(Sides.WithOpponent(Of(chosen), own, "own")), "chosen");
+
+        Assert.Equal("chosen", Sides.FindUndecided(own)?.ClientAddress);
+    }
+
     [Fact]
     public void ChosenToo_EndsWithAnotherChoice_UntilTheSidesMeetAgain()
     {

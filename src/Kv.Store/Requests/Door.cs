@@ -73,14 +73,17 @@ internal sealed class Door : IRequestDoor
         }
     }
 
-    /// <summary>Once the other side is chosen, this one is read only by callers who ask for it (Side law).</summary>
+    /// <summary>
+    /// Once the other side is chosen, this one is read only by callers who ask for it (Side law). Nobody may watch it:
+    /// a standby or an archive would take its silence for being current.
+    /// </summary>
     private RegionError? CheckOutdated(Request request) =>
-        _side.WhyOutdated is { } why && !request.AnySite && BeginsRead(request)
+        _side.WhyOutdated is { } why && (request.Changes is not null || (!request.AnySite && BeginsRead(request)))
             ? WriteModes.Rejection(why, isPrimary: false)
             : null;
 
     private static bool BeginsRead(Request request) => request is { Get: not null } or { MultiGet: not null }
-        or { Scan: not null } or { Changes: not null } or { View.Kind: ViewStepKind.Open };
+        or { Scan: not null } or { View.Kind: ViewStepKind.Open };
 
     private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
         leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region

@@ -54,6 +54,22 @@ public sealed class SideTests : IDisposable
     }
 
     [Fact]
+    public void OutdatedSide_ForCallersOfAnySite_ServesReadsButNoWatch()
+    {
+        var get = new Request { Get = new() { Key = StoreGroup.KeyOf("a") }, AnySite = true };
+        var poll = new Request { Changes = new() { Steps = { new RevisionStep() } }, AnySite = true };
+        Meet();
+        Assert.Null(Ask(2, poll.Clone()).Error?.InvalidRequest);
+
+        _group[1].Store!.Sides.Choose(Assert.Null);
+        _group.Settle();
+        Meet();
+
+        Assert.Null(Ask(2, get).Error);
+        Assert.Contains("which an administrator has chosen", Ask(2, poll).Error?.Message);
+    }
+
+    [Fact]
     public void Sides_RecoveredByRelease080_StopOnceTheirUpgradeIsFinished()
     {
         foreach (ulong store in Recovered)
