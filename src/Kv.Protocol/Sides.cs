@@ -91,9 +91,11 @@ public static class Sides
     }
 
     /// <summary>Describes the fault of a side that has met this opponent, and has not been chosen.</summary>
-    public static string DescribeUndecided(Opponent opponent) =>
-        $"the cluster rejects writes, because two unsafe recoveries have split it, and {opponent.ClientAddress} is a "
-            + $"store of the other side{(IsChosen(opponent) ? ", which an administrator has chosen" : "")}";
+    public static string DescribeUndecided(Opponent opponent) => IsChosen(opponent)
+        ? "these stores have outdated data, because two unsafe recoveries have split the cluster, and "
+            + $"{opponent.ClientAddress} is a store of the other side, which an administrator has chosen"
+        : $"the cluster rejects writes, because two unsafe recoveries have split it, and {opponent.ClientAddress} is a "
+            + "store of the other side";
 
     /// <summary>What the administrator of a side does that has met this opponent, and has not been chosen.</summary>
     public static string AdviceForUndecided(Opponent opponent) => IsChosen(opponent)

@@ -50,7 +50,8 @@ internal sealed class GlobalOptions
         _tokenFile = File(environment, "--token-file", "KVCTL_TOKEN_FILE", "The file with the user's access token");
         _anySite = new Option<bool>("--any-site")
         {
-            Description = "Use the cluster of the seeds even if it is a standby, a former primary or a detached copy.",
+            Description = "Use the cluster of the seeds even if it is a standby, a former primary, a detached copy, or "
+                + "a side of opposing recoveries that was not chosen.",
             Arity = ArgumentArity.Zero,
             Recursive = true,
         };

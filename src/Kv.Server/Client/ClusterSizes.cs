@@ -50,6 +50,11 @@ internal sealed class ClusterSizes(KvClientOptions options, Func<Task<ClusterSur
         Tenant tenant, LocalStore store, PrefixSizesRequest request, CancellationToken cancellationToken)
     {
         request.Separator = request.Separator.IsEmpty ? ByteString.CopyFromUtf8("/") : request.Separator;
+        if (store.Sides.WhyOutdated is { } outdated)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, outdated);
+        }
+
         if (request.Regions.Keys.FirstOrDefault(region => store.IsLost(new Base.RegionId(region))) is > 0 and var lost)
         {
             throw Refusal.Of(

@@ -69,7 +69,9 @@ public sealed class OpposingRecoveriesTests : IAsyncLifetime
         Assert.Contains($"written on {side}", await File.ReadAllTextAsync(_folder["outdated"], Token));
         await UntilItSucceedsAsync(side, "backup", _folder["outdated backup"], "--any-site");
         string[][] reads =
-            [["get", "side"], ["sequence", "get", "side"], ["export", _folder["no"]], ["backup", _folder["nor"]]];
+        [
+            ["get", "side"], ["sequence", "get", "side"], ["export", _folder["no"]], ["backup", _folder["nor"]], ["du"],
+        ];
         foreach (string[] read in reads)
         {
             KvctlResult rejected = await RunAsync(side, read);
