@@ -31,7 +31,8 @@ public sealed record SimOptions
     /// <summary>
     /// Regions lie on some stores only, or change them: then two stores that never come back may be a quorum of one.
     /// </summary>
-    public bool MovesPeers => (PeersPerRegion > 0 && PeersPerRegion < Stores) || (RegionChangeMs > 0 && Stores > 3);
+    public bool MovesPeers => (PeersPerRegion > 0 && PeersPerRegion < Stores)
+        || (RegionChangeMs > 0 && (Stores > 3 || Features is { ChangesSettings: true }));
 
     public PlacementOptions Placement { get; init; } = PlacementOptions.Default;
 
