@@ -132,7 +132,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task PairOf070_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst)
+    public async Task PairOfTheLastRelease_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst)
     {
         string old = Release.KvCtl;
         await using Sites sites = await Sites.ConnectAsync(await StartOldAsync(), await StartOldAsync());
@@ -150,7 +150,7 @@ public sealed class PairTests
 
         Process[] services = [sites.StartSend(), sites.StartApply()];
         await Task.WhenAll(oldServices.Select(KvctlProcess.WaitAsync));
-        (await KvctlProcess.RunAsync(old, seeds, [], ["get", "mark"])).Succeeded();
+        (await KvctlProcess.RunAsync(old, seeds, [], ["get", "mark"])).FailedWith(1, "standby");
         (await Kvctl.RunAsync(seeds, "get", "mark")).FailedWith(1, "standby");
         using LocalCluster first = await UpgradeAsync(isPrimaryFirst ? sites.Primary : sites.Standby);
         await kv.AppendAsync("steps", "1");
