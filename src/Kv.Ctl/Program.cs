@@ -44,17 +44,8 @@ internal static class Program
     }
 
     /// <summary>A closed standard input fails only the commands that read it.</summary>
-    private static Stream OpenInput()
-    {
-        try
-        {
-            return Console.OpenStandardInput();
-        }
-        catch (UnauthorizedAccessException)
-        {
-            return new ClosedInput();
-        }
-    }
+    private static Stream OpenInput() =>
+        ThisSystem.Processes.IsInputClosed() ? new ClosedInput() : Console.OpenStandardInput();
 
     private sealed class ClosedInput : ReadOnlyStream
     {

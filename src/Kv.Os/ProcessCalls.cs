@@ -73,6 +73,9 @@ public class ProcessCalls
     /// <summary>Opens standard error, whose writes never fail.</summary>
     public virtual Stream OpenError() => Console.OpenStandardError();
 
+    /// <summary>Whether the process is known to have started without a standard input.</summary>
+    public virtual bool IsInputClosed() => false;
+
     /// <summary>Whether standard output is known to have no reader any more.</summary>
     public virtual bool IsOutputClosed() => false;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Kv.Cluster.Tests;
 
-/// <summary>The long tier runs the native kvctl. The .NET runtime would reuse the closed descriptor.</summary>
+/// <summary>The runtime reuses the closed descriptor. The long tier runs the native kvctl.</summary>
 public sealed class ClosedInputTests
 {
     [Theory]

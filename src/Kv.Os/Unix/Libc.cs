@@ -1,4 +1,5 @@
-// Owns the calls that POSIX defines, and that have the same signature on 64-bit Linux and macOS. None is variadic.
+// Owns the calls that POSIX defines, and that have the same signature on 64-bit Linux and macOS. None gets a
+// variadic argument.
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -59,6 +60,9 @@ internal static partial class Libc
 
     [LibraryImport(Library, EntryPoint = "flock", SetLastError = true)]
     public static partial int Lock(SafeFileHandle file, int operation);
+
+    [LibraryImport(Library, EntryPoint = "fcntl")]
+    public static partial int Control(int file, int command);
 
     [LibraryImport(Library, EntryPoint = "poll")]
     public static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);

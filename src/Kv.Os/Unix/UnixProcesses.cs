@@ -3,11 +3,15 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Os;
 
-/// <summary>What Linux and macOS do alike. The numbers are those of both systems' poll.h and signal.h.</summary>
+/// <summary>What Linux and macOS do alike. The numbers are those of both systems' headers.</summary>
 internal class UnixProcesses : ProcessCalls
 {
+    private const int Input = 0;
     private const int Output = 1;
     private const int Error = 2;
+    private const int NoDescriptor = -1;
+
+    private const int GetDescriptorFlags = 1;
 
     private const short PollWritable = 0x4;
     private const short PollError = 0x8;
@@ -60,6 +64,8 @@ internal class UnixProcesses : ProcessCalls
 
     public override Stream OpenError() => OpenStandard(Error);
 
+    public override bool IsInputClosed() => !IsInherited(Input);
+
     public override bool IsOutputClosed()
     {
         var output = new Libc.PollRequest { Descriptor = Output, Events = PollWritable };
@@ -81,9 +87,19 @@ internal class UnixProcesses : ProcessCalls
 
     public override void RequestStop(Process child) => UnixSignal.Send(child.Id, UnixSignal.Terminate);
 
-    private static StandardStream OpenStandard(int descriptor) => new(descriptor == Output, (bytes, out count) =>
+    /// <summary>
+    /// The runtime's own files take the number of a standard stream that was closed. Unlike an inherited descriptor,
+    /// they have the flag FD_CLOEXEC.
+    /// </summary>
+    private static bool IsInherited(int descriptor) => Libc.Control(descriptor, GetDescriptorFlags) == 0;
+
+    private static StandardStream OpenStandard(int descriptor)
     {
-        count = (int)Libc.Write(descriptor, bytes, (nuint)bytes.Length);
-        return Libc.Check(count);
-    });
+        int target = IsInherited(descriptor) ? descriptor : NoDescriptor;
+        return new(descriptor == Output, (bytes, out count) =>
+        {
+            count = (int)Libc.Write(target, bytes, (nuint)bytes.Length);
+            return Libc.Check(count);
+        });
+    }
 }
