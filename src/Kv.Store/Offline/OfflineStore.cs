@@ -90,11 +90,16 @@ public sealed class OfflineStore
 
         store.UnknownGroups =
         [
-            .. (log?.Groups() ?? []).Select(static group => group.Group).Where(group =>
-                !known.Contains(group) && Lives.Quarantine.ReasonOf(engine, new RegionId(group)) is null),
+            .. (log?.Groups() ?? []).Select(static group => group.Group)
+                .Where(group => !known.Contains(group) && !MayLackRecord(engine, new RegionId(group))),
         ];
         return store;
     }
+
+    /// <summary>The install of a peer's first snapshot writes the log before the record.</summary>
+    private static bool MayLackRecord(IEngineReader engine, RegionId region) =>
+        Lives.Quarantine.ReasonOf(engine, region) is not null
+        || engine.Get(ColumnFamily.Meta, MetaKeys.Install(region)) is not null;
 
     private void CountRows(IEngineReader engine)
     {

@@ -111,6 +111,17 @@ public sealed class OfflineStoreTests : IDisposable
         Assert.Equal([55UL], Read().UnknownGroups);
     }
 
+    [Fact]
+    public void RegionWhoseFirstSnapshotIsBeingInstalled_IsNotUnknown()
+    {
+        var batch = new LogBatch();
+        batch.SetHardState(55, new LogHardState(2, 1, 0));
+        _log.Write(batch);
+        Put(Meta.MetaKeys.Install(new RegionId(55)), "marker"u8);
+
+        Assert.Empty(Read().UnknownGroups);
+    }
+
     private static RegionDescriptor Region(ulong id, string start, string end) => new(
         new RegionId(id), KeySpace.ToInternal(System.Text.Encoding.UTF8.GetBytes(start)),
         KeySpace.ToInternal(System.Text.Encoding.UTF8.GetBytes(end)), new Epoch(1, 1),
