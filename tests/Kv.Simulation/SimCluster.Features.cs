@@ -41,7 +41,8 @@ public sealed partial class SimCluster
     /// <summary>A batch succeeds also if all its parts have failed, and a transaction also if it only reads.</summary>
     private static bool HasWritten(SimOperation operation) => operation is { IsWrite: true, Outcome: SimOutcome.Ok }
         && (operation.Name is "add" or "append" or "list append" or "job put"
-            || operation.Parts.Any(static part => part is { Outcome: SimOutcome.Ok, Kind: not OperationKind.Get }));
+            || operation.Parts.Any(static part => part is { Outcome: SimOutcome.Ok, Kind: not OperationKind.Get }
+                and not { Kind: OperationKind.Sequence, Number: 0 }));
 
     private void RunUntilDone(Task? task)
     {

@@ -252,7 +252,7 @@ public sealed class SimStore
         SharedLog log = RaftLogFolder.Open(
             _files, "log", _options.Log with { LogId = Info.Id + ((ulong)Life << 32) }, engine, Id, _logger);
         _log = log;
-        _traces = new TraceCheck(Id, log, Clock, Problem);
+        _traces = new TraceCheck(Id, Clock, Problem);
         var listener = new Listener(this);
         var ender = new StoreEnder(
             this, [.. _founders.Select(static founder => founder.ClientAddress)], Clock, _random, _network);
@@ -288,8 +288,7 @@ public sealed class SimStore
             store.LearnStore(founder);
         }
 
-        store.ApplyObserver = command => Applied(this, command);
-        store.ObserveEffects(Effects is null ? null : OnEffect);
+        ObserveApply(store);
         if (!_isOldCopy)
         {
             // What a copy has forgotten was durable here when others counted on it.
@@ -387,12 +386,35 @@ public sealed class SimStore
         AddPump(ender.Pump, "ender", LoopDelayNs, usesDisk: false);
     }
 
-    private void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored)
+    /// <summary>
+    /// The counting of quotas catches the exception that ends a paused thread with its process. That thread then runs
+    /// until it needs the engine, and nothing that it does counts.
+    /// </summary>
+    private void ObserveApply(LocalStore store)
     {
-        // Null = a snapshot is replacing the peer, so no reader finds it.
-        RegionHandle? region = _store!.Table.FindByKey(key);
-        LogIndex? index = region?.Applying;
-        Effects!.OnEffect(_events.Now, revision, key, end, stored, isPublished: () => region?.Applied >= index);
+        store.ApplyObserver = OnApplied;
+        store.ObserveEffects(Effects is null ? null : OnEffect);
+
+        void OnApplied(AppliedCommand command)
+        {
+            if (store == _store)
+            {
+                Applied(this, command);
+            }
+        }
+
+        void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored)
+        {
+            if (store != _store)
+            {
+                return;
+            }
+
+            // Null = a snapshot is replacing the peer, so no reader finds it.
+            RegionHandle? region = store.Table.FindByKey(key);
+            LogIndex? index = region?.Applying;
+            Effects!.OnEffect(_events.Now, revision, key, end, stored, isPublished: () => region?.Applied >= index);
+        }
     }
 
     private HashSet<(ulong Region, ulong Peer)> LivePeers(MemoryEngine engine) =>

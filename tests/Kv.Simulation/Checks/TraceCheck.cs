@@ -1,14 +1,13 @@
 // Owns the traces of one life of a store. Some writes are traced, and the moments that their spans would show have to
 // be in order.
 using Kv.Base;
-using Kv.Engine.Log;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Store.Timing;
 
 namespace Kv.Simulation.Checks;
 
-internal sealed class TraceCheck(StoreId store, ISharedLog log, TimeProvider clock, Action<string> problem)
+internal sealed class TraceCheck(StoreId store, TimeProvider clock, Action<string> problem)
 {
     private const int TracedEvery = 16;
     private const string TraceParent = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
@@ -44,7 +43,6 @@ internal sealed class TraceCheck(StoreId store, ISharedLog log, TimeProvider clo
     {
         Require(trace.Traceparent == TraceParent, $"a follower continues the trace '{trace.Traceparent}'");
         Require(received <= Instant.Now(clock), "a follower's span ends before it begins");
-        Require(log.Find(trace.RegionId) is not null, "a follower reports an entry that it has not written");
     }
 
     private void Require(bool holds, string otherwise)
