@@ -133,6 +133,19 @@ public sealed class RegionErrorTests
         Assert.Equal(5ul, second.Version);
     }
 
+    [Fact]
+    public void EpochNotMatch_FromALaggingStoreThatKnowsNoLeader_LeadsToAnotherStore()
+    {
+        var rig = new Rig { Routes = [Messages.Route(10, "", "", leader: 1, version: 5)] };
+        rig.Get("k");
+        var error = new RegionError { EpochNotMatch = new EpochNotMatch() };
+        error.EpochNotMatch.CurrentRegions.Add(Messages.Route(10, "", "m", leader: 0, version: 4));
+
+        rig.ReplyError(1, rig.Expect(storeId: 1), error);
+
+        Assert.NotEqual(1UL, StoreOf(rig.ExpectAnySoon().Address));
+    }
+
     /// <summary>Stores that contradict the client with every answer are asked seldom, and not for ever.</summary>
     [Fact]
     public void G12_EpochNotMatch_WithEveryAnswer_EndsWithTheBudgetAfterFewTries()

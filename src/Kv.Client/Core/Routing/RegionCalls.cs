@@ -294,7 +294,17 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         foreach (RegionRoute route in mismatch.CurrentRegions)
         {
             pump.Learn(route);
-            if (route.LeaderPeerId == 0 && cache.FindById(route.Region?.Id ?? 0) is { } region)
+            if (cache.FindById(route.Region?.Id ?? 0) is not { } region)
+            {
+                continue;
+            }
+
+            if (route.Region?.Epoch?.Version < region.Version)
+            {
+                // This store lags, and may stay cut off from the leader.
+                region.Deny(lane.StoreId);
+            }
+            else if (route.LeaderPeerId == 0)
             {
                 // A new region campaigns first where the one it came from is led (Split law).
                 region.GuessLeader(lane.StoreId);
