@@ -53,6 +53,7 @@ public sealed class DamagedPeerTests
 
         Assert.Empty(reports.SelectMany(static one => one.Problems.Take(1).Select(text => $"{one.Seed}: {text}")));
         string[] faults = [.. reports.SelectMany(static report => report.FaultsDone)];
+        Assert.DoesNotContain(faults, static fault => fault.Contains("does not start"));
         Assert.All("ALOR", kind => Assert.Contains(faults, fault => fault.Contains($"meta rows of kind {kind}")));
     }
 }

@@ -45,9 +45,10 @@ public static class MetaRescue
                 continue;
             }
 
-            if (kind == Incarnations && !rows.IsWhole)
+            if (kind == Incarnations)
             {
-                // A gap would make the directory look like an older copy. Its history begins anew instead (Life law).
+                // A gap would make the directory look like an older copy, so its history begins behind it (Life law).
+                rows.AfterGap().AddTo(batch);
                 continue;
             }
 

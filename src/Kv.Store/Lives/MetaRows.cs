@@ -8,6 +8,9 @@ namespace Kv.Store.Lives;
 /// </summary>
 internal sealed record MetaRows(IReadOnlyList<KeyValuePair<byte[], byte[]>> Found, bool IsWhole)
 {
+    /// <summary>How many of the first rows lie before the damage.</summary>
+    private int CountBeforeGap { get; init; }
+
     public static MetaRows Read(IEngineReader engine, byte[] start, byte[] end)
     {
         var found = new List<KeyValuePair<byte[], byte[]>>();
@@ -17,9 +20,13 @@ internal sealed record MetaRows(IReadOnlyList<KeyValuePair<byte[], byte[]>> Foun
         }
 
         byte[] from = found.Count > 0 ? [.. found[^1].Key, 0] : start;
+        int countBeforeGap = found.Count;
         TryWalk(engine, from, end, forward: false, found);
-        return new MetaRows(found, IsWhole: false);
+        return new MetaRows(found, IsWhole: false) { CountBeforeGap = countBeforeGap };
     }
+
+    /// <summary>All rows, or those behind the damage if there is any.</summary>
+    public MetaRows AfterGap() => new([.. Found.Skip(CountBeforeGap)], IsWhole);
 
     public void AddTo(IEngineBatch batch)
     {

@@ -4,6 +4,7 @@ using Kv.Engine.Memory;
 using Kv.Store.Lives;
 using Kv.Store.Meta;
 using Kv.Store.Tests.Loops;
+using Kv.Store.Tests.Regions;
 
 namespace Kv.Store.Tests.Lives;
 
@@ -66,6 +67,20 @@ public sealed class MetaRescueTests
 
         Assert.Null(group[2].Failure);
         Assert.Empty(Stopped(group, 2));
+    }
+
+    /// <summary>They still show whether the directory is an older copy.</summary>
+    [Fact]
+    public void Incarnations_BehindACorruptOne_AreKept()
+    {
+        using var group = new StoreGroup(2);
+        group.Restart(2);
+        group.Restart(2);
+        byte[][] rows = [.. Enumerable.Range(1, 3).Select(start => MetaKeys.Life(new Incarnation((ulong)start)))];
+
+        DamageAndRescue(group, 2, rows[1], rows[1]);
+
+        Assert.Equal([false, false, true], rows.Select(row => group[2].Engine.Get(ColumnFamily.Meta, row) is not null));
     }
 
     /// <summary>A compaction finds such a table, and would end the store again after every start.</summary>
