@@ -120,8 +120,8 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
         catch (KvException cause) when (!cancellationToken.IsCancellationRequested)
         {
             // A primary that rejects the request is not gone.
-            return cause is KvAccessDeniedException or KvInvalidRequestException { Argument: "command" }
-                or { InnerException: KvAccessDeniedException }
+            return cause is KvAccessDeniedException or KvReadOnlyException
+                or KvInvalidRequestException { Argument: "command" } or { InnerException: KvAccessDeniedException }
                 ? Reach.Denied
                 : Reach.None;
         }
