@@ -13,6 +13,7 @@ public sealed class EffectBook
 {
     private readonly Dictionary<ByteString, List<KeyEffect>> _byKey = [];
     private readonly Dictionary<(ByteString Key, ulong Revision), List<Func<bool>>> _isPublishedAt = [];
+    private readonly HashSet<(ByteString Key, ulong Revision, ByteString? Value)> _known = [];
 
     public IEnumerable<ByteString> Keys => _byKey.Keys;
 
@@ -49,20 +50,27 @@ public sealed class EffectBook
     private bool IsReadable(ByteString key, KeyEffect effect) =>
         _isPublishedAt[(key, effect.Revision)].Exists(static isPublished => isPublished());
 
-    /// <summary>Other peers, and restarts, repeat what is known.</summary>
+    /// <summary>
+    /// Other peers, and restarts, repeat what is known. They may pause between two effects of one command on a key.
+    /// </summary>
     private void Add(ByteString key, KeyEffect effect, Func<bool> isPublished)
     {
         _isPublishedAt.TryAdd((key, effect.Revision), []);
         _isPublishedAt[(key, effect.Revision)].Add(isPublished);
         _byKey.TryAdd(key, []);
         List<KeyEffect> all = _byKey[key];
+        bool isNew = _known.Add((key, effect.Revision, effect.Value));
         if (all.Count == 0 || all[^1].Revision < effect.Revision)
         {
             all.Add(effect);
         }
         else if (all[^1].Revision == effect.Revision)
         {
-            all[^1] = effect with { At = all[^1].At, Expires = effect.Expires || all[^1].Expires };
+            all[^1] = all[^1] with
+            {
+                Value = isNew ? effect.Value : all[^1].Value,
+                Expires = effect.Expires || all[^1].Expires,
+            };
         }
     }
 }
