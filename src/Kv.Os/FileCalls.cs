@@ -69,6 +69,14 @@ public abstract class FileCalls
     /// <summary>Locks the file until it is closed. Others can still read its text.</summary>
     public abstract SystemError? TryLock(SafeFileHandle file, bool isExclusive);
 
+    /// <summary>
+    /// Comes before a locked file is closed. On Unix, a child that is just being started shares the open file, and
+    /// would keep the lock for a moment.
+    /// </summary>
+    public virtual void Unlock(SafeFileHandle file)
+    {
+    }
+
     /// <summary>Replaces an existing target.</summary>
     public abstract SystemError? Rename(string from, string target);
 

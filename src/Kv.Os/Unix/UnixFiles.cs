@@ -19,6 +19,7 @@ internal abstract class UnixFiles : FileCalls
     private const int LockShared = 1;
     private const int LockExclusive = 2;
     private const int LockNoWait = 4;
+    private const int LockRelease = 8;
     private const int InputOutputError = 5;
 
     public override bool RocksDbSyncsDirectories => true;
@@ -77,6 +78,8 @@ internal abstract class UnixFiles : FileCalls
 
     public override SystemError? TryLock(SafeFileHandle file, bool isExclusive) =>
         Libc.Check(Libc.Lock(file, (isExclusive ? LockExclusive : LockShared) | LockNoWait));
+
+    public override void Unlock(SafeFileHandle file) => _ = Libc.Lock(file, LockRelease);
 
     public override SystemError? Rename(string from, string target) => Libc.Check(Libc.Rename(from, target));
 

@@ -63,7 +63,7 @@ internal sealed class ScheduleState(string folder)
             SafeFileHandle file = OpenLock();
             if (ThisSystem.Files.TryLock(file, isExclusive: true) is not { Name: SystemError.WouldBlock })
             {
-                return file;
+                return new HeldLock(file);
             }
 
             file.Dispose();
@@ -113,4 +113,13 @@ internal sealed class ScheduleState(string folder)
     }
 
     private void Write(string name, string text) => ReplacedFile.Write(Path.Combine(folder, name), text);
+
+    private sealed class HeldLock(SafeFileHandle file) : IDisposable
+    {
+        public void Dispose()
+        {
+            ThisSystem.Files.Unlock(file);
+            file.Dispose();
+        }
+    }
 }
