@@ -11,6 +11,9 @@ namespace Kv.Simulation.Features;
 
 internal sealed class SimSettings(SimOptions world, ClusterId cluster, PlacementCalls placement, FeatureTasks tasks)
 {
+    private const string ArchiveTime = "the archive's time";
+    private const string StandbyProgress = "the standby's progress";
+
     private readonly SortedDictionary<string, Setting> _changed = new(StringComparer.Ordinal);
 
     private Setting[] All => field ??= [.. Harmless(), .. world.RegionChangeMs > 0 ? ThoseThatMovePeers() : []];
@@ -29,7 +32,8 @@ internal sealed class SimSettings(SimOptions world, ClusterId cluster, Placement
             string? shown = await setting.ReadAsync();
             HashSet<string?> possible = setting.Register.ValuesSince(tasks.Now);
             tasks.Require(
-                possible.Contains(shown), $"{setting.Name} is '{shown}', and not '{string.Join("' or '", possible)}'");
+                possible.Contains(shown) || (shown is null && MayBeSkipped(setting)),
+                $"{setting.Name} is '{shown}', and not '{string.Join("' or '", possible)}'");
             if (!possible.SetEquals([null]))
             {
                 await tasks.ExpectWithinAsync(
@@ -38,6 +42,10 @@ internal sealed class SimSettings(SimOptions world, ClusterId cluster, Placement
             }
         }
     }
+
+    /// <summary>Placement starts without a record of progress whose loading fails: its service repeats it.</summary>
+    private bool MayBeSkipped(Setting setting) =>
+        world.OnAdvisoryFailure is not null && setting.Name is ArchiveTime or StandbyProgress;
 
     private static long? NumberOf(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
 
@@ -61,12 +69,12 @@ internal sealed class SimSettings(SimOptions world, ClusterId cluster, Placement
         .. SimInspector.Schedulers.Select(Paused),
         Eviction(tasks.Pick([.. StoreIds()])),
         Of<RecordArchiveResponse, ClusterStatusResponse>(
-            "the archive's time", ["1000", "2000"],
+            ArchiveTime, ["1000", "2000"],
             (driver, value, done) => driver.Ask(
                 new RecordArchiveRequest { ClusterId = cluster.Value, UnixMs = (ulong)(NumberOf(value) ?? 0) }, done),
             AskStatus, static status => TextOf(status.ArchivedUnixMs)),
         Of<RecordStandbyResponse, ClusterStatusResponse>(
-            "the standby's progress", ["one", "two"],
+            StandbyProgress, ["one", "two"],
             static (driver, id, done) => driver.Ask(
                 new RecordStandbyRequest { Begins = true, Progress = id is null ? null : new() { Id = id } }, done),
             AskStatus, static status => status.Standby?.Id),
